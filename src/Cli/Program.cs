@@ -89,6 +89,10 @@ internal static class App
         if (named is RootCommand && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
             return CliException.Usage(
                 $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.");
+        // The rest of a connection string that lacks its quotes.
+        if (parsed.UnmatchedTokens.Any(token => token.Contains("password=", StringComparison.OrdinalIgnoreCase))
+            && arguments.Any(argument => argument.StartsWith("--membership", StringComparison.Ordinal)))
+            return CliException.Usage(Clusters.MembershipArgument.Forms);
         // A missing argument is reported once for each place that requires it.
         var problem = string.Join(" ", parsed.Errors.Select(e => Plain(e.Message)).Distinct());
         return CliException.Usage($"{problem} '{StrayOptions.PathOf(named)} --help' has the details.");

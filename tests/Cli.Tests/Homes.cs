@@ -14,13 +14,40 @@ public sealed class Homes : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
+    [Theory]
+    [InlineData("Host=db;Username=kv;Password=secret", "Host=db;Username=kv;Password=secret")]
+    [InlineData("server = db; pwd='secret;'", "server = db; pwd='secret;'")]
+    [InlineData("postgres://kv:secret%3B@db:54/s", "Host=db;Port=54;Username=kv;Password=\"secret;\";Database=s")]
+    [InlineData("postgresql://[::1]?sslmode=verify-full", "Host=::1;SSL Mode=verifyfull")]
+    public void A_connection_string_goes_into_a_private_file_and_into_no_message(string given, string stored)
+    {
+        var home = New("home");
+        home.MakeCluster(null, given.Replace("secret", "mistyped"));
+        Assert.Equal(stored, home.MakeCluster(null, given).Membership?.GetProperty("connectionString").GetString());
+        if (!OperatingSystem.IsWindows())
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(home.ConfigurationPath));
+        foreach (var other in new[] { "quorum", "sqlite", "Host=other;Password=secret" })
+            Assert.DoesNotContain("secret", Assert.Throws<CliException>(() => home.MakeCluster(null, other)).Message);
+    }
+
+    [Theory]
+    [InlineData("secret"), InlineData("Password=secret"), InlineData("host=db password=secret")]
+    [InlineData("Host=db;Password='secret"), InlineData("mysql://kv:secret@db"), InlineData("postgres://k:1/secret@db")]
+    [InlineData("postgres://db?password=secret"), InlineData("Host=db;Username=kv Password=secret")]
+    public void A_membership_that_is_not_understood_is_not_repeated(string given)
+    {
+        var home = New("home");
+        Assert.DoesNotContain("secret", Assert.Throws<CliException>(() => home.MakeCluster(null, given)).Message);
+        Assert.Null(home.Existing());
+    }
+
     [Fact]
     public void A_new_cluster_keeps_its_membership_in_the_store()
     {
         var home = New("home");
         Assert.Equal("quorum", $"{home.MakeCluster(null).Membership}");
-        Assert.Equal("quorum", $"{home.MakeCluster(null, hasMembershipFile: false).Membership}");
-        var error = Assert.Throws<CliException>(() => home.MakeCluster(null, hasMembershipFile: true));
+        Assert.Equal("quorum", $"{home.MakeCluster(null, "quorum").Membership}");
+        var error = Assert.Throws<CliException>(() => home.MakeCluster(null, "sqlite"));
         Assert.Contains("already exists with another membership", error.Message, StringComparison.Ordinal);
     }
 
@@ -44,7 +71,7 @@ public sealed class Homes : IDisposable
     public void The_membership_file_of_a_home_is_named_so_that_databases_understand_it(string name)
     {
         var home = New(name);
-        home.MakeCluster(null, hasMembershipFile: true);
+        home.MakeCluster(null, "sqlite");
         Assert.Equal(Path.Combine(home.Folder, "membership.db"), FileIn(home));
     }
 

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
@@ -108,28 +106,33 @@ internal sealed class Home(string folder, bool isNamed = false)
     }
 
     /// <param name="basePort">The port given by the user; null: the default.</param>
-    /// <param name="hasMembershipFile">Whether the user wants a file with the membership; null: no wish.</param>
+    /// <param name="membership">The value of --membership; null if there is none.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
     /// <param name="nodes">How many the user wants; null: no wish.</param>
     /// <exception cref="CliException">A cluster already exists, with other ports, nodes or membership.</exception>
     public ClusterFile MakeCluster(
-        int? basePort, bool? hasMembershipFile = null, Func<int, bool>? isFree = null, int? nodes = null)
+        int? basePort, string? membership = null, Func<int, bool>? isFree = null, int? nodes = null)
     {
+        var database = membership is null ? null : MembershipArgument.Parse(membership, Folder);
+        var hasPassword = database?.Invariant == MembershipArgument.PostgreSql;
         MakePrivate(Folder);
         MembershipFile.Correct(this);
+        if (hasPassword) MembershipArgument.CorrectPassword(this, database!.ConnectionString);
         var existing = Existing();
         var wanted = HomeNodes.New(
-            basePort ?? NodeAddress.DefaultPort, hasMembershipFile == true ? MembershipFile.In(Folder) : null,
+            basePort ?? NodeAddress.DefaultPort, database,
             existing is null ? isFree : null, nodes ?? HomeNodes.UsualCount);
         if (existing is null)
         {
+            if (hasPassword) DurableFile.WritePrivate(ConfigurationPath, []); // the next write keeps its mode
             wanted.Write(ConfigurationPath);
             return wanted;
         }
-        if (hasMembershipFile is { } hasFile && hasFile != (existing.Membership?.ValueKind == JsonValueKind.Object))
+        var shown = hasPassword ? MembershipArgument.Hidden : wanted.Membership?.GetRawText();
+        if (membership is not null && !MembershipArgument.Matches(database, existing.Membership))
             throw CliException.Usage(
                 $"{ConfigurationPath} already exists with another membership: stop the nodes with 'kv down', change "
-                + $"\"membership\" there to {wanted.Membership?.GetRawText()}, and start them again.");
+                + $"\"membership\" there to {shown}, and start them again.");
         if (nodes is { } count && count != existing.Nodes.Count)
             throw CliException.Usage(
                 $"{ConfigurationPath} already exists with {string.Join(", ", existing.Nodes.Keys)}: start the cluster "

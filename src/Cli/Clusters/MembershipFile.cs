@@ -30,7 +30,7 @@ internal static class MembershipFile
         if (given != own && IsOfOtherHome(home.Folder, given)) ClusterFileEdit.ReplaceText(home, given, own);
     }
 
-    private static string? Text(JsonElement membership, string name) =>
+    public static string? Text(JsonElement membership, string name) =>
         membership.EnumerateObject().FirstOrDefault(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
             is { ValueKind: JsonValueKind.String } value ? value.GetString() : null;
 

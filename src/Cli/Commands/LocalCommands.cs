@@ -63,10 +63,9 @@ internal static class LocalCommands
         var membership = new Option<string?>("--membership")
         {
             Description = "Where a new cluster keeps the membership of its silos: in the store (quorum, the default), "
-                + "or in the file membership.db of the home, for Orleans clients that read it (sqlite).",
-            HelpName = "quorum|sqlite",
+                + "in the file membership.db of the home (sqlite), or in PostgreSQL (a connection string).",
+            HelpName = "where",
         };
-        membership.AcceptOnlyFromAmong("quorum", "sqlite");
         var standalone = new Option<bool>("--standalone")
         {
             Description = "Run the nodes without silos, until the next 'up' of a stopped cluster.",
@@ -82,7 +81,7 @@ internal static class LocalCommands
         {
             var options = new UpOptions(
                 parsed.GetValue(detach), parsed.GetValue(ports), IsJson(parsed),
-                parsed.GetValue(membership) is { } word ? word == "sqlite" : null, parsed.GetValue(standalone))
+                parsed.GetValue(membership), parsed.GetValue(standalone))
             {
                 Restore = parsed.GetValue(restore),
                 Nodes = parsed.GetValue(nodes),

@@ -6,10 +6,10 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Cli.Local;
 
 /// <param name="BasePort">Null for the default.</param>
-/// <param name="HasMembershipFile">As in <see cref="Home.MakeCluster"/>.</param>
+/// <param name="Membership">As in <see cref="Home.MakeCluster"/>.</param>
 /// <param name="IsStandalone">As in <see cref="Home.IsStandalone"/>; null: as before.</param>
 internal sealed record UpOptions(
-    bool Detach, int? BasePort, bool Json, bool? HasMembershipFile = null, bool? IsStandalone = null)
+    bool Detach, int? BasePort, bool Json, string? Membership = null, bool? IsStandalone = null)
 {
     /// <summary>The backup with which a new cluster begins; null: none.</summary>
     public string? Restore { get; init; }
@@ -26,7 +26,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
         using var backup = options.Restore is { } path
             ? await BackupInput.OpenAsync(terminal, path, "up --restore", cancellation)
             : null;
-        var file = home.MakeCluster(options.BasePort, options.HasMembershipFile, ThisMachine.IsFree, options.Nodes);
+        var file = home.MakeCluster(options.BasePort, options.Membership, ThisMachine.IsFree, options.Nodes);
         if (options is { Json: false, Nodes: { } count } && StatusVoters.EvenWarning(count) is { } warning)
             terminal.Error.WriteLine($"warning: {warning}");
         using var cluster = new LocalCluster(home, file, terminal.Time);
