@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Runtime.ExceptionServices;
 using System.Security.Authentication;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,6 +27,7 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(5);
 
     private ITimer? _warnings;
+    private long? _warnedAt;
 
     private GatewayAddresses? Gateways => services.GetService<IGatewayListProvider>() as GatewayAddresses;
 
@@ -45,18 +47,35 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
     public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
     {
         // Mistakes in the configuration: no later attempt would succeed.
-        if (exception is ArgumentException or InvalidOperationException) return false;
+        if (exception is ArgumentException or InvalidOperationException
+            or AggregateException { InnerException: InvalidOperationException }) // no driver for the database
+            return false;
         for (var cause = exception; cause is not null; cause = cause.InnerException)
-            if (cause is AuthenticationException)
+            if (cause is AuthenticationException || IsRefusedByDatabase(cause))
                 ExceptionDispatchInfo.Throw(cause);
         if (Gateways is { } gateways
             && await WrongPorts.DescribeAsync(gateways.Given, Time, cancellationToken).ConfigureAwait(false) is { } why)
             throw new InvalidOperationException($"No address is an Orleans gateway: {why}. {Advice}");
+        if (Gateways is null && (_warnedAt is not { } last || Time.GetElapsedTime(last) >= WarningPeriod))
+        {
+            _warnedAt = Time.GetTimestamp();
+            NoGatewayFound(log, exception.Message);
+        }
         await Task.Delay(RetryPause, Time, cancellationToken).ConfigureAwait(false);
         return true;
     }
 
     public void Dispose() => _warnings?.Dispose();
+
+    /// <summary>The standard SQL states of a wrong login, an unknown database and a missing permission.</summary>
+    private static bool IsRefusedByDatabase(Exception e) =>
+        e is DbException { SqlState: ['2', '8', ..] or "3D000" or "42501" };
+
+    [LoggerMessage(
+        361, LogLevel.Warning,
+        "Still waiting for an OrleansKv gateway. Check that the nodes and their silos are up ('kv doctor'), and that "
+        + "this client reads their membership database. The last attempt failed: {Reason}")]
+    private static partial void NoGatewayFound(ILogger log, string reason);
 
     [LoggerMessage(
         360, LogLevel.Warning,

@@ -6,9 +6,7 @@ using Orleans.Messaging;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The gateways of nodes whose membership is in the store itself, where a client cannot read it. Orleans distributes
-/// calls over all gateways of the list and removes only those that refuse a connection, so the list omits those that do
-/// not answer.
+/// The gateways of nodes whose membership is in the store itself, where a client cannot read it.
 /// </summary>
 internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> addresses) : IGatewayListProvider
 {
@@ -19,11 +17,13 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 
     private volatile Learned? _learned;
     private IPEndPoint[] _lastVoters = [];
+    private bool _hasFoundAny;
 
-    /// <summary>Names are resolved and gateways are probed this often, and whenever no gateway is left.</summary>
-    public static TimeSpan RefreshPeriod => TimeSpan.FromSeconds(10);
+    /// <summary>Names are resolved and the voters are learned this often, and whenever no gateway is left.</summary>
+    public static TimeSpan RefreshPeriod => NodeDirectory.Period;
 
-    public TimeSpan MaxStaleness => RefreshPeriod;
+    /// <summary>After this time, the next refresh lets Orleans use a gateway again that has refused it.</summary>
+    public TimeSpan MaxStaleness => RefreshPeriod / 2;
 
     public bool IsUpdatable => true;
 
@@ -32,6 +32,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 
     /// <summary>Called when the Orleans client begins to connect.</summary>
     public Action? Connecting { get; set; }
+
+    /// <summary>Gets every address that Orleans may use.</summary>
+    public GatewayWatch? Watch { get; set; }
 
     public IReadOnlyList<(string Host, int Port)> Given => addresses;
 
@@ -65,23 +68,29 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     }
 
     /// <returns>
-    /// The voters that answer. If none does, the other addresses that answer: new nodes are listed before they have a
-    /// vote. If none of those does, all.
+    /// The voters. If none of them answers, all addresses: new nodes are listed before they have a vote. A gateway that
+    /// is down stays in the list, because it may be the only one that is up before the next refresh.
     /// </returns>
     /// <exception cref="SocketException">No name can be resolved.</exception>
     public async Task<IList<Uri>> GetGateways()
     {
+        var before = _learned;
         // Orleans also asks when all its gateways have been removed. Only they can name their successors.
         if (Update is { } update) await update();
         var learned = _learned;
         var voters = await ResolveAsync(learned?.Voters ?? []);
         // Former voters stay for one more refresh: Orleans closes unlisted gateways, even with calls in flight.
-        var gateways = await AnsweringAsync([.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))]);
-        if (gateways.Length == 0)
+        IPEndPoint[] gateways = [.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))];
+        var hasHeardVoter = !ReferenceEquals(learned, before) && learned is { Status.Ready: true } && voters.Length > 0;
+        if (!hasHeardVoter && !await GatewayProbe.AnyAnswersAsync(Probe(gateways)))
+            gateways = await ResolveAsync([.. addresses, .. learned?.All ?? []]);
+        if (gateways.Length == 0) throw new SocketException((int)SocketError.HostNotFound);
+        Watch?.Add(gateways);
+        // The start of the client would wait for a gateway that hangs.
+        if (!_hasFoundAny && await AnsweringAsync(gateways) is { Length: > 0 } answering)
         {
-            var all = await ResolveAsync([.. addresses, .. learned?.All ?? []]);
-            if (all.Length == 0) throw new SocketException((int)SocketError.HostNotFound);
-            gateways = await AnsweringAsync(all) is { Length: > 0 } answering ? answering : all;
+            _hasFoundAny = true;
+            gateways = answering;
         }
         return [.. gateways.Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
     }
@@ -91,11 +100,14 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 
     private static async Task<IPEndPoint[]> AnsweringAsync(IPEndPoint[] gateways)
     {
-#pragma warning disable RS0030 // real sockets
-        var probes = await Task.WhenAll(gateways.Select(ip => GatewayProbe.RunAsync(ip, MaxWait, TimeProvider.System)));
-#pragma warning restore RS0030
+        var probes = await Task.WhenAll(Probe(gateways));
         return [.. gateways.Where((_, i) => probes[i] == ProbeResult.Answers)];
     }
+
+#pragma warning disable RS0030 // real sockets
+    private static Task<ProbeResult>[] Probe(IPEndPoint[] gateways) =>
+        Array.ConvertAll(gateways, gateway => GatewayProbe.RunAsync(gateway, MaxWait, TimeProvider.System));
+#pragma warning restore RS0030
 
     private static async Task<IPEndPoint[]> ResolveAsync(IReadOnlyList<(string Host, int Port)> named)
     {

@@ -4,9 +4,8 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>Gives the status of the store to the list of gateways, while the Orleans client runs.</summary>
-internal sealed class GatewayLearning(IServiceProvider services) : ILifecycleParticipant<IClusterClientLifecycle>,
-    IDisposable
+/// <summary>Lets the list of gateways ask for the status of the store, while the Orleans client runs.</summary>
+internal sealed class GatewayLearning(IServiceProvider services) : ILifecycleParticipant<IClusterClientLifecycle>
 {
 #pragma warning disable RS0030 // real connections, as those of Orleans
     private static readonly TimeProvider Time = TimeProvider.System;
@@ -14,37 +13,30 @@ internal sealed class GatewayLearning(IServiceProvider services) : ILifecyclePar
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    private readonly PeriodicTimer _timer = new(NodeDirectory.Period, Time);
-
-    public void Participate(IClusterClientLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(GatewayLearning), ServiceLifecycleStage.Active,
-        started =>
-        {
-            if (services.GetService<IGatewayListProvider>() is GatewayAddresses gateways)
-                _ = RunAsync(gateways, new(
-                    services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GatewayWatch>(), Time));
-            return Task.CompletedTask;
-        },
-        stopped =>
-        {
-            Dispose();
-            return Task.CompletedTask;
-        });
-
-    public void Dispose() => _timer.Dispose();
-
-    private async Task RunAsync(GatewayAddresses gateways, GrainAttempts store)
+    public void Participate(IClusterClientLifecycle lifecycle)
     {
-        gateways.Update = LearnAsync;
-        do await LearnAsync().ConfigureAwait(false);
-        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false));
-        gateways.Update = null;
+        if (services.GetService<IGatewayListProvider>() is not GatewayAddresses gateways) return;
+        lifecycle.Subscribe(
+            nameof(GatewayLearning), ServiceLifecycleStage.Active,
+            started =>
+            {
+                var store = new GrainAttempts(
+                    services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GatewayWatch>(), Time);
+                gateways.Update = () => LearnAsync(gateways, store);
+                _ = gateways.Update();
+                return Task.CompletedTask;
+            },
+            stopped =>
+            {
+                gateways.Update = null;
+                return Task.CompletedTask;
+            });
+    }
 
-        async Task LearnAsync()
-        {
-            var asked = await store.StatusAsync(MaxWait, CancellationToken.None).ConfigureAwait(false);
-            if (asked is Attempt<ClusterStatus>.Answered(var status, _))
-                await gateways.LearnAsync(status).ConfigureAwait(false);
-        }
+    private static async Task LearnAsync(GatewayAddresses gateways, GrainAttempts store)
+    {
+        var asked = await store.StatusAsync(MaxWait, CancellationToken.None).ConfigureAwait(false);
+        if (asked is Attempt<ClusterStatus>.Answered(var status, _))
+            await gateways.LearnAsync(status).ConfigureAwait(false);
     }
 }

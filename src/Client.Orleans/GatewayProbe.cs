@@ -41,6 +41,15 @@ internal static class GatewayProbe
         using var limit = new CancellationTokenSource(maxWait, time);
         return await RunAsync(gateway, limit.Token).ConfigureAwait(false);
     }
+
+    /// <summary>Returns with the first answer, without waiting for silent gateways.</summary>
+    public static async Task<bool> AnyAnswersAsync(Task<ProbeResult>[] probes)
+    {
+        await foreach (var probe in Task.WhenEach(probes).ConfigureAwait(false))
+            if (await probe.ConfigureAwait(false) == ProbeResult.Answers)
+                return true;
+        return false;
+    }
 }
 
 internal enum ProbeResult

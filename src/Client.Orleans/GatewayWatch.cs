@@ -35,17 +35,30 @@ internal sealed class GatewayWatch : IDisposable
     private static readonly TimeSpan MaxRefusal = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// For each gateway that Orleans has tried, what ends its connection or the attempt to open one; it is canceled
+    /// For each known gateway, what ends its connection or the attempt to open one; it is canceled
     /// while the gateway is silent.
     /// </summary>
     private readonly ConcurrentDictionary<EndPoint, CancellationTokenSource> _known = new();
 
     private CancellationTokenSource _calls = new();
     private int _isProbing;
+    private int _closed;
+    private volatile bool _seesConnections;
     private volatile bool _isDisposed;
 
     /// <summary>Canceled when a call that begins now may have been lost with a gateway.</summary>
     public CancellationToken Lost => Volatile.Read(ref _calls).Token;
+
+    public StoreRoute Route { get; } = new(Time);
+
+    /// <summary>How many connections have closed; null if Orleans opens them without this watch.</summary>
+    public int? Closed => _seesConnections ? Volatile.Read(ref _closed) : null;
+
+    /// <summary>Adds gateways that Orleans has not tried yet. They may be the only ones that answer a probe.</summary>
+    public void Add(IEnumerable<EndPoint> gateways)
+    {
+        foreach (var gateway in gateways) _known.GetOrAdd(gateway, _ => new());
+    }
 
     /// <summary>Has the gateways probed while a call takes longer than usual. Dispose it when the call ends.</summary>
     /// <param name="expected">How long the node may hold the call on purpose.</param>
@@ -67,7 +80,7 @@ internal sealed class GatewayWatch : IDisposable
             using var limit = new CancellationTokenSource(MaxProbe, Time);
             var probes = Array.ConvertAll(gateways, gateway => GatewayProbe.RunAsync(gateway.Key, limit.Token));
             // If none answers, the client itself may be cut off or paused.
-            if (await AnyAnswersAsync(probes).ConfigureAwait(false))
+            if (await GatewayProbe.AnyAnswersAsync(probes).ConfigureAwait(false))
             {
                 await ((Task)Task.WhenAll(probes).WaitAsync(Silence, Time))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -87,14 +100,6 @@ internal sealed class GatewayWatch : IDisposable
         }
     }
 
-    private static async Task<bool> AnyAnswersAsync(Task<ProbeResult>[] probes)
-    {
-        await foreach (var probe in Task.WhenEach(probes).ConfigureAwait(false))
-            if (await probe.ConfigureAwait(false) == ProbeResult.Answers)
-                return true;
-        return false;
-    }
-
     private async Task RefuseAsync(EndPoint gateway, CancellationTokenSource connections)
     {
         await connections.CancelAsync().ConfigureAwait(false);
@@ -102,7 +107,8 @@ internal sealed class GatewayWatch : IDisposable
         do await Task.Delay(Slow, Time).ConfigureAwait(false);
         while (!_isDisposed && Time.GetElapsedTime(since) < MaxRefusal
             && await GatewayProbe.RunAsync(gateway, MaxProbe, Time).ConfigureAwait(false) == ProbeResult.Silent);
-        _known.TryRemove(new(gateway, connections));
+        if (_known.Count > KeptGateways) _known.TryRemove(new(gateway, connections));
+        else _known.TryUpdate(gateway, new(), connections);
     }
 
     private async Task EndCallsAsync()
@@ -117,6 +123,7 @@ internal sealed class GatewayWatch : IDisposable
     {
         public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken)
         {
+            watch._seesConnections = true;
             var silent = watch._known.GetOrAdd(endpoint, _ => new()).Token;
             if (silent.IsCancellationRequested) throw new SocketException((int)SocketError.TimedOut);
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, silent);
@@ -125,6 +132,7 @@ internal sealed class GatewayWatch : IDisposable
             connection.ConnectionClosed.Register(() =>
             {
                 abort.Unregister();
+                Interlocked.Increment(ref watch._closed);
                 _ = watch.EndCallsAsync();
             });
             return connection;

@@ -15,9 +15,17 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     private static readonly AsyncLocal<bool> IsInAttempt = new();
 
     private IStoreGrain? _store;
+    private RoutedStore? _routed;
 
     /// <summary>Whether the grain call that is being made is one of these, which must not be retried again.</summary>
     public static bool IsAttempt => IsInAttempt.Value;
+
+    /// <summary>Makes one call that needs no list of grains from the cluster, and throws if it fails.</summary>
+    public static async Task PingAsync(IGrainFactory grains)
+    {
+        IsInAttempt.Value = true;
+        await StoreRoute.GrainOf(grains, 0).GetStatusAsync().ConfigureAwait(false);
+    }
 
     /// <summary>
     /// A host constructs its services before it starts its Orleans client, and the client knows no grains until it has
@@ -170,11 +178,21 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation);
 
     /// <summary>A lost page is an unavailable one: the watch asks again with the same token.</summary>
-    public async Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellation) =>
-        await TryAsync<WatchPage, WatchPage>(
-            (store, stop) => store.WatchAsync(watch, stop), page => new Attempt<WatchPage>.Answered(page, true),
-            WatchTimeout, cancellation, WatchHeartbeat).ConfigureAwait(false)
-            is Attempt<WatchPage>.Answered(var page, _) ? page : new() { Unavailable = "no silo could serve it" };
+    public async Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellation)
+    {
+        var end = await TryAsync<WatchPage, WatchPage>(
+            (store, stop) => store.WatchAsync(watch, stop),
+            page => page is { Gone: null, Events: null or [] } // a node that has a majority sends at least a token
+                ? new Attempt<WatchPage>.Busy(page.Unavailable ?? "", null) { Reply = page }
+                : new Attempt<WatchPage>.Answered(page, true),
+            WatchTimeout, cancellation, WatchHeartbeat).ConfigureAwait(false);
+        return end switch
+        {
+            Attempt<WatchPage>.Answered(var page, _) => page,
+            Attempt<WatchPage>.Busy { Reply: { } page } => page,
+            _ => new() { Unavailable = "no silo could serve it" },
+        };
+    }
 
     /// <param name="expected">How long the node may hold the call on purpose.</param>
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
@@ -182,26 +200,34 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         Func<IStoreGrain, CancellationToken, Task<TReply>> call, Func<TReply, Attempt<TResult>> classify,
         TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default)
     {
-        if (FindStore() is not { } store)
+        if (FindStore() is null)
             return new Attempt<TResult>.Refused("the Orleans client has not connected to the cluster yet");
+        var (route, store) = CurrentRoute();
         using var timeout = new CancellationTokenSource(maxWait, time);
         var lost = gateways.Lost;
+        var closed = gateways.Closed;
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, lost, cancellation);
         using var watched = gateways.WatchCall(expected);
         IsInAttempt.Value = true;
+        StoreContext.Enter(); // a program's own Orleans client may lack the filter
         try
         {
-            return classify(await call(store, linked.Token).WaitAsync(linked.Token).ConfigureAwait(false));
+            var end = classify(await call(store, linked.Token).WaitAsync(linked.Token).ConfigureAwait(false));
+            if (end is not Attempt<TResult>.Answered) gateways.Route.Leave(route);
+            return end;
         }
         // A derived exception is not about the arguments, but an error inside the store.
         catch (ArgumentException e) when (e.GetType() == typeof(ArgumentException))
         {
             throw new RequestRefusedException(400, "bad-request", e.Message);
         }
-        // After any other exception the message may have been sent: a lost gateway does not report more.
         catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
+            gateways.Route.Leave(route);
+            // Orleans looks for a connection before it sends a call, and again only if that connection closes.
+            if (FoundNoConnection(e) && closed is not null && closed == gateways.Closed)
+                return new Attempt<TResult>.Busy($"no gateway accepts a connection ({e.Message})", null);
             if (lost.IsCancellationRequested)
                 return new Attempt<TResult>.Lost("the connection to a gateway was lost") { IsOfGateway = true };
             var reason = timeout.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
@@ -211,6 +237,16 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             };
         }
     }
+
+    private RoutedStore CurrentRoute()
+    {
+        var key = gateways.Route.Key;
+        if (_routed is { } known && known.Key == key) return known;
+        return _routed = new(key, StoreRoute.GrainOf(grains, key));
+    }
+
+    private static bool FoundNoConnection(Exception e) =>
+        e is ConnectionFailedException or OrleansMessageRejectionException { Message: "No gateways available" };
 
     private static Attempt<ReadResult> Classify(KeyRead read) => read.ToResult() switch
     {
@@ -230,4 +266,6 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<WriteResult>.Lost(unknown.Reason),
         var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed or WriteResult.Unknown),
     };
+
+    private sealed record RoutedStore(int Key, IStoreGrain Grain);
 }

@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Messaging;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Grains;
 
@@ -15,13 +17,24 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCallFilter
 {
+    private readonly StoreManifest _manifest = new(services);
+
+    /// <summary>False if a program has borrowed UseGateways for a cluster of its own.</summary>
+    private readonly bool _isOfStore =
+        services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId == ClusterName.Default;
+
     /// <summary>Built with the first call: the grain factory needs its filters before it exists.</summary>
     private StoreCalls Store => field ??= Build(services);
 
     /// <summary>Adds the filter, and the watch of the gateways, to the services of an Orleans client.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.TryAddSingleton<GatewayWatch>();
+        services.TryAddSingleton(provider =>
+        {
+            var watch = new GatewayWatch();
+            if (provider.GetService<IGatewayListProvider>() is GatewayAddresses list) list.Watch = watch;
+            return watch;
+        });
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, GrainRetries>());
         // Orleans registers the factory of its connections under a key that is not public.
         if (services.LastOrDefault(service => service.ServiceType == typeof(IConnectionFactory)) is
@@ -30,10 +43,16 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
                 provider.GetRequiredService<GatewayWatch>().Around((IConnectionFactory)create(provider, key)));
     }
 
-    public Task Invoke(IOutgoingGrainCallContext context) =>
-        context.Grain is IKeyGrain or IStoreGrain && !GrainAttempts.IsAttempt && RetryAsync(context) is { } retried
-            ? retried
-            : context.Invoke();
+    public async Task Invoke(IOutgoingGrainCallContext context)
+    {
+        if (_isOfStore) StoreContext.Enter(); // also for Orleans' own calls, such as the one that cancels another
+        var handled = context.Grain switch
+        {
+            IKeyGrain or IStoreGrain => GrainAttempts.IsAttempt ? null : RetryAsync(context),
+            _ => _isOfStore && StoreManifest.IsRequested(context) ? _manifest.AnswerAsync(context) : null,
+        };
+        await (handled ?? context.Invoke()).ConfigureAwait(false);
+    }
 
     private static StoreCalls Build(IServiceProvider services)
     {

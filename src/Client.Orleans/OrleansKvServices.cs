@@ -5,6 +5,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Serialization;
+using OrleansKv;
 using OrleansKv.Client;
 using OrleansKv.Grains;
 
@@ -19,7 +21,8 @@ public static class OrleansKvServices
     /// </summary>
     /// <remarks>
     /// In a silo, or in a client of another cluster, call it after UseOrleans or UseOrleansClient: the store then has
-    /// an Orleans client of its own, and IGrainFactory remains that of the program.
+    /// an Orleans client of its own, and IGrainFactory remains that of the program. The store's IGrainFactory is
+    /// registered under the key "orleanskv".
     /// </remarks>
     /// <param name="services">The program's services.</param>
     /// <param name="cluster">Says how to find the nodes: by UseGateways, or by UseAdoNetClustering.</param>
@@ -48,7 +51,7 @@ public static class OrleansKvServices
             // A call that was lost unnoticed ends after this time; by default, after 30 s.
             client.Configure<ClientMessagingOptions>(o => o.ResponseTimeout = TimeSpan.FromSeconds(5));
             // Until then, a client that finds the nodes in a database calls evicted ones; by default, for a minute.
-            client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
+            client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = TimeSpan.FromSeconds(10));
             // Without it, a host that starts while no node answers fails.
             client.Services.AddSingleton<ConnectionWait>()
                 .AddSingleton<IClientConnectionRetryFilter>(s => s.GetRequiredService<ConnectionWait>())
@@ -136,8 +139,13 @@ public static class OrleansKvServices
     {
         services.AddOptions<OrleansKvOptions>().Configure(configure ?? (_ => { })).ValidateOnStart();
         services.AddValidator<OrleansKvOptions, OrleansKvOptionsValidator>();
+        services.Configure<ExceptionSerializationOptions>(
+            o => o.SupportedNamespacePrefixes.Add(KeyValueException.Namespace));
+        // An Orleans client that is added later would take the keyed factory for its own, and register none.
+        if (services.Any(service => service.ServiceType == typeof(IGrainFactory)))
+            services.TryAddKeyedSingleton(ClusterName.Default, (s, _) => GrainsOf(s));
         services.TryAddSingleton<IKeyValueClient>(s => new GrainKeyValueClient(
-            s.GetService<OwnOrleansClient>()?.Grains ?? s.GetRequiredService<IGrainFactory>(),
+            GrainsOf(s),
             s.GetService<OwnOrleansClient>()?.Gateways ?? s.GetRequiredService<GatewayWatch>(),
             s.GetRequiredService<IOptions<OrleansKvOptions>>().Value,
             s.GetRequiredService<ILogger<GrainKeyValueClient>>(),
@@ -145,6 +153,9 @@ public static class OrleansKvServices
             s.GetService<TimeProvider>() ?? TimeProvider.System));
 #pragma warning restore RS0030
         return services;
+
+        static IGrainFactory GrainsOf(IServiceProvider program) =>
+            program.GetService<OwnOrleansClient>()?.Grains ?? program.GetRequiredService<IGrainFactory>();
     }
 }
 

@@ -25,6 +25,7 @@ internal sealed class OwnOrleansClient : IHostedLifecycleService, IDisposable, I
         foreach (var service in own) services.Add(service);
         if (program.GetService<ILoggerFactory>() is { } logs) services.AddSingleton(logs);
         if (program.GetService<IConfiguration>() is { } configuration) services.AddSingleton(configuration);
+        services.AddSingleton(_ => program.GetRequiredService<IOptions<OrleansKvOptions>>());
         _services = services.BuildServiceProvider();
     }
 

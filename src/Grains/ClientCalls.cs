@@ -1,4 +1,7 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using OrleansKv.Engine;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Grains;
 
@@ -10,6 +13,7 @@ internal static class ClientCalls
 
     public static async Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation)
     {
+        using var span = Trace();
         var read = await engine.GetAsync(Client, KeyOf(engine, key, true), Consistency.Linearizable, cancellation);
         return KeyRead.From(read.OrThrow(nameof(key)));
     }
@@ -17,6 +21,7 @@ internal static class ClientCalls
     public static async Task<HistoryRead> GetHistoryAsync(
         StoreEngine engine, string key, CancellationToken cancellation)
     {
+        using var span = Trace();
         var read = await engine.GetHistoryAsync(Client, KeyOf(engine, key, true), cancellation);
         return read.Refusal is Refusal.Unavailable(var reason)
             ? new() { Unavailable = reason }
@@ -26,12 +31,17 @@ internal static class ClientCalls
     public static async Task<KeyWrite> ChangeAsync(
         StoreEngine engine, string key, KeyChange change, CancellationToken cancellation)
     {
+        using var span = Trace();
         ArgumentNullException.ThrowIfNull(change);
         var valid = change.ToChange();
         var (named, caller) = (KeyOf(engine, key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
         cancellation.ThrowIfCancellationRequested();
         return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellation)).OrThrow(nameof(key)));
     }
+
+    /// <summary>Continues the client's trace in the calling async method, which disposes the span.</summary>
+    public static Activity? Trace([CallerMemberName] string method = "") =>
+        NodeTraces.EnterGateway(method, StoreContext.Trace);
 
     /// <exception cref="ArgumentException">No client can name such a key.</exception>
     public static Key KeyOf(StoreEngine engine, string key, bool mustExist)

@@ -46,7 +46,7 @@ internal sealed class GrainCalls(
     }
 
     private ILocalKeyGrain GrainOf(Key key) =>
-        (ILocalKeyGrain)grains.GetGrain(GrainId.Create(KeyGrain.Type, IdSpan.Create(key.Text)), _interface);
+        (ILocalKeyGrain)grains.GetGrain(GrainId.Create(StoreGrainTypes.Key, IdSpan.Create(key.Text)), _interface);
 
     private Task StartAsync(CancellationToken cancellationToken)
     {

@@ -20,8 +20,8 @@ internal sealed class GrainLocations(ReplicaHost host, ActiveNodes nodes, ILocal
     /// <returns>False for Orleans' own grains, which it places itself.</returns>
     public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
     {
-        var silo = key.Type == KeyGrain.Type ? SiloOfKey(key)
-            : key.Type == StoreGrain.Type ? nodes.Nearest // each silo has its own store grain
+        var silo = key.Type == StoreGrainTypes.Key ? SiloOfKey(key)
+            : key.Type == StoreGrainTypes.Store ? nodes.Nearest // each silo has its own store grain
             : null;
         (result, version) = (silo is null ? null : new() { GrainId = key, SiloAddress = silo }, 0);
         return result is not null;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Hosting;
+using Orleans.Metadata;
 using Orleans.Runtime;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Hosting;
@@ -33,6 +34,10 @@ public static class GrainsHosting
     public static ISiloBuilder AddOrleansKvGrains(
         this ISiloBuilder silo, ReplicaHost host, StoreEngine engine, IClusterView view, IStoreSilos store)
     {
+        silo.Services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider, NodeGrainTypes>());
+        // In a test, Orleans also finds the grains of the application.
+        silo.Services.PostConfigure<GrainTypeOptions>(o => o.Classes.RemoveWhere(
+            grain => grain.Assembly != typeof(KeyGrain).Assembly && grain.Assembly != typeof(Silo).Assembly));
         silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MaxForwards);
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = CachedLocations);
         silo.Services.AddKeyedSingleton<TimeProvider>(

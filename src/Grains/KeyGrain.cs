@@ -15,14 +15,10 @@ namespace OrleansKv.Grains;
 [Reentrant]
 [RendezvousPlacement]
 [GrainDirectory(ComputedDirectory.Name)]
-[GrainType(TypeName)]
+[GrainType("orleanskv-key")] // see NodeGrainTypes
 internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFactory grains)
     : Grain, IKeyGrain, ILocalKeyGrain, IKeyActivation, IDisposable
 {
-    public static readonly GrainType Type = GrainType.Create(TypeName);
-
-    private const string TypeName = "key";
-
     private KeyHome? _home;
 
     /// <summary>Saves the node a new reference for each call.</summary>

@@ -11,14 +11,10 @@ namespace OrleansKv.Grains;
 /// </summary>
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
-[GrainType(TypeName)]
+[GrainType("orleanskv-store")] // see NodeGrainTypes
 internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view)
     : Grain, IStoreGrain, ITransactionGrain
 {
-    public static readonly GrainType Type = GrainType.Create(TypeName);
-
-    private const string TypeName = "store";
-
     private static Caller Client => ClientCalls.Client;
 
     public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
@@ -32,6 +28,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public async Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken)
     {
+        using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentNullException.ThrowIfNull(put);
         var (key, caller) = (engine.Sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
@@ -42,6 +39,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public async Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken)
     {
+        using var span = ClientCalls.Trace();
         if (call.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
             throw new ArgumentException("The idempotency key is not valid.", nameof(call));
         var request = new TransactionRequest(
@@ -63,6 +61,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)
     {
+        using var span = ClientCalls.Trace();
         cancellationToken.ThrowIfCancellationRequested();
         return KeyWrite.From((await engine.ClearAsync(Client, 0, cancellationToken)).OrThrow());
     }
@@ -72,6 +71,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public async Task<KeyWrite> ClearEpochAsync(long epoch, CancellationToken cancellationToken)
     {
+        using var span = ClientCalls.Trace();
         if (epoch < 0) throw new ArgumentException("An epoch is not negative.", nameof(epoch));
         cancellationToken.ThrowIfCancellationRequested();
         return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow());
@@ -90,6 +90,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public async Task<KeyPage> ListRangeAsync(ListQuery query, bool withValues, CancellationToken cancellationToken)
     {
+        using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(query);
         return KeyPage.From((await engine.ListAsync(Client, query.Checked(), cancellationToken)).OrThrow(), withValues);
     }

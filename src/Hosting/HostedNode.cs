@@ -28,7 +28,7 @@ internal sealed class HostedNode : IAsyncDisposable
     {
         var options = setup.Options;
         (_setup, Disk) = (setup, disk.Identity);
-        Replica = NodeEnvironment.NewReplica(options, disk, setup.Logs, setup.Time, setup.Fatal, noVote);
+        Replica = NodeEnvironment.NewReplica(options, disk, setup.Logs, setup.Time, setup.Fatal, noVote, setup.Machine);
         Engine = NodeEnvironment.NewEngine(
             Replica, setup.Limits, setup.Logs.CreateLogger(AuditLog.Category),
             hasTokens: options.Certificates is not null);
@@ -129,6 +129,9 @@ internal sealed record NodeSetup(
     NodeOptions Options, ILoggerFactory Logs, ILogger Log, TimeProvider Time, Action<Exception> Fatal)
 {
     public LimitOptions Limits { get; init; } = new();
+
+    /// <summary>The threads and transports of the replica; null: a <see cref="NodeEnvironment"/>.</summary>
+    public INodeEnvironment? Machine { get; init; }
 
     /// <summary>The names by which clients may call the node; null: it has no port for them.</summary>
     public AllowedHosts? Hosts { get; init; }

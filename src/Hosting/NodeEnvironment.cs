@@ -21,9 +21,14 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     /// <param name="noVote">Why this store must not vote, whatever the peers say; null if it may.</param>
     public static ReplicaHost NewReplica(
         NodeOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time, Action<Exception> fatal,
-        string? noVote = null) =>
+        string? noVote = null) => NewReplica(options, disk, logs, time, fatal, noVote, machine: null);
+
+    internal static ReplicaHost NewReplica(
+        NodeOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time, Action<Exception> fatal,
+        string? noVote, INodeEnvironment? machine) =>
 #pragma warning disable RS0030 // the simulation gives a seed
-        new(options.Replica, disk, logs, time, fatal, noVote, Random.Shared.Next(), new NodeEnvironment(options));
+        new(options.Replica, disk, logs, time, fatal, noVote, Random.Shared.Next(),
+            machine ?? new NodeEnvironment(options));
 #pragma warning restore RS0030
 
     /// <param name="hasTokens">Clients need a token or a certificate of the cluster.</param>

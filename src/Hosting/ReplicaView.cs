@@ -22,11 +22,9 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
         Backup = backups.Status,
         Process = new(
             Environment.ProcessId, engine.Time.GetElapsedTime(_start).TotalSeconds, Environment.WorkingSet,
-            engine.Admission.Served, OwnedShare, host.Proposers.Grains is null ? null : host.Proposers.Cache.Grains),
+            engine.Admission.Served, OwnedShare: null,
+            host.Proposers.Grains is null ? null : host.Proposers.Cache.Grains),
     };
-
-    /// <summary>The share of all possible keys that this node owns; null in a cluster without silos.</summary>
-    protected virtual double? OwnedShare => null;
 
     public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ChangeTimeout);
 

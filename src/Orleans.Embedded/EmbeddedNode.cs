@@ -28,6 +28,9 @@ internal sealed class EmbeddedNode(
     : ILocalEngine
 #pragma warning restore CA1001
 {
+    /// <summary>For tests and development: half of the reserve is allocated, and many tests run together.</summary>
+    public const int SmallReserveMiB = 16;
+
     private const int PortAttempts = 5;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -101,7 +104,7 @@ internal sealed class EmbeddedNode(
             Nodes = { "127.0.0.1:0" },
             DataFolder = folder,
             HttpPort = httpPort,
-            ReserveMiB = 16, // half of it is allocated, and many tests run together
+            ReserveMiB = SmallReserveMiB,
         };
         return new(
             Options.Create(options), logs, null, Options.Create(new HostOptions()),

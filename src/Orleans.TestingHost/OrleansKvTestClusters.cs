@@ -25,15 +25,44 @@ public static class OrleansKvTestClusters
     public static TestClusterBuilder UseOrleansKv(this TestClusterBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        var carrier = new Carrier(new());
-        return builder.ConfigureHostConfiguration(sources => sources.Add(carrier))
-            .AddSiloBuilderConfigurator<Configurator>();
+        return builder.Carry(new(new TestStore().Serve));
     }
 
-    /// <summary>A TestCluster passes nothing but its configuration to a silo.</summary>
-    private sealed class Carrier(TestStore store) : ConfigurationProvider, IConfigurationSource
+    /// <summary>
+    /// As <see cref="UseOrleansKv(InProcessTestClusterBuilder)"/>, but each of the initial silos holds a replica, as in
+    /// production. So the store serves only while a majority of them is running.
+    /// </summary>
+    /// <remarks>
+    /// A silo that is started later takes over the replica of one that was stopped or killed, with its data. Its start
+    /// returns once a majority is running.
+    /// </remarks>
+    public static InProcessTestClusterBuilder UseOrleansKvReplicas(this InProcessTestClusterBuilder builder)
     {
-        public TestStore Store => store;
+        ArgumentNullException.ThrowIfNull(builder);
+        var store = new Lazy<TestReplicas>(() => new(builder.Options.InitialSilosCount, builder.PortAllocator));
+        return builder.ConfigureSilo((_, silo) => store.Value.Serve(silo));
+    }
+
+    /// <inheritdoc cref="UseOrleansKvReplicas(InProcessTestClusterBuilder)"/>
+    public static TestClusterBuilder UseOrleansKvReplicas(this TestClusterBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Options.UseTestClusterMembership = false; // a primary would start alone, and wait for a majority
+        var store = new Lazy<TestReplicas>(() => new(builder.Options.InitialSilosCount, builder.PortAllocator));
+        return builder.Carry(new(silo => store.Value.Serve(silo), client => store.Value.Connect(client)));
+    }
+
+    private static TestClusterBuilder Carry(this TestClusterBuilder builder, Carrier carrier) => builder
+        .ConfigureHostConfiguration(sources => sources.Add(carrier))
+        .AddSiloBuilderConfigurator<Configurator>().AddClientBuilderConfigurator<Configurator>();
+
+    /// <summary>A TestCluster passes nothing but its configuration to a silo.</summary>
+    private sealed class Carrier(Action<ISiloBuilder> serve, Action<IClientBuilder>? connect = null)
+        : ConfigurationProvider, IConfigurationSource
+    {
+        public void Serve(ISiloBuilder silo) => serve(silo);
+
+        public void Connect(IClientBuilder client) => connect?.Invoke(client);
 
         public static Carrier? In(IConfiguration configuration) => (configuration as IConfigurationRoot)?.Providers
             .Select(each => each is ChainedConfigurationProvider inner ? In(inner.Configuration) : each as Carrier)
@@ -42,10 +71,13 @@ public static class OrleansKvTestClusters
         public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
     }
 
-    private sealed class Configurator : ISiloConfigurator
+    private sealed class Configurator : ISiloConfigurator, IClientBuilderConfigurator
     {
+        public void Configure(IConfiguration configuration, IClientBuilder clientBuilder) =>
+            Carrier.In(configuration)?.Connect(clientBuilder);
+
         public void Configure(ISiloBuilder siloBuilder) =>
-            (Carrier.In(siloBuilder.Configuration)?.Store ?? throw new OrleansConfigurationException(
+            (Carrier.In(siloBuilder.Configuration) ?? throw new OrleansConfigurationException(
                 "The store of a test cluster is in the process of the test, and this silo is not: leave "
                 + "CreateSiloAsync as it is, or give the silos UseOrleansKv with Nodes and a DataFolder."))
             .Serve(siloBuilder);

@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -10,15 +9,12 @@ namespace OrleansKv.TestingHost;
 /// The store of one test cluster: a node beside its silos, which is open while any of them exists. So silos may start
 /// one by one, and no stop or kill takes a majority away.
 /// </summary>
-/// <remarks>
-/// Orleans does not say when a test cluster ends. So that no folder is left behind, the files wait in memory while
-/// there is no silo.
-/// </remarks>
 internal sealed class TestStore
 {
     private readonly Lock _gate = new();
+    private readonly TestFolder _files = new();
     private Opening? _open;
-    private Task<byte[]?> _files = Task.FromResult<byte[]?>(null);
+    private Task _closed = Task.CompletedTask;
 
     public void Serve(ISiloBuilder silo)
     {
@@ -32,7 +28,7 @@ internal sealed class TestStore
     {
         lock (_gate)
         {
-            _open ??= new(_files);
+            _open ??= new(_files, _closed);
             _open.Silos++;
             return new(this, _open);
         }
@@ -44,21 +40,22 @@ internal sealed class TestStore
         {
             if (--opening.Silos > 0) return Task.CompletedTask;
             _open = null;
-            return _files = Task.Run(opening.CloseAsync);
+            return _closed = Task.Run(() => opening.CloseAsync(_files));
         }
     }
 
     /// <summary>The time from the first silo to the last.</summary>
     private sealed class Opening
     {
-        /// <param name="files">What the folder held when the node was last closed.</param>
-        public Opening(Task<byte[]?> files)
+        /// <param name="closed">The end of the opening before this one.</param>
+        public Opening(TestFolder files, Task closed)
         {
-            var folder = Directory.CreateTempSubdirectory("orleanskv-test-").FullName;
+            var folder = TestFolder.Create();
             Node = EmbeddedNode.Alone(folder, httpPort: null, NullLoggerFactory.Instance);
             Started = Task.Run(async () =>
             {
-                if (await files is { } zip) await ZipFile.ExtractToDirectoryAsync(new MemoryStream(zip), folder);
+                await closed;
+                files.Open(folder);
                 await Node.StartAsync(CancellationToken.None);
             });
         }
@@ -69,15 +66,11 @@ internal sealed class TestStore
 
         public int Silos { get; set; }
 
-        public async Task<byte[]?> CloseAsync()
+        public async Task CloseAsync(TestFolder files)
         {
             await Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Node.CloseAsync();
-            using var zip = new MemoryStream();
-            var folder = Node.DataFolder!;
-            await ZipFile.CreateFromDirectoryAsync(folder, zip, CompressionLevel.Fastest, includeBaseDirectory: false);
-            Directory.Delete(folder, recursive: true);
-            return zip.ToArray();
+            files.Close(Node.DataFolder!);
         }
     }
 

@@ -54,6 +54,12 @@ internal static partial class Log
     [LoggerMessage(118, LogLevel.Error, "{Node} serves without a silo: {Reason}")]
     public static partial void SiloRefused(ILogger log, NodeId node, string reason);
 
+    [LoggerMessage(155, LogLevel.Warning, "{Problem}. The node serves, but no silo can join or be evicted")]
+    public static partial void DatabaseDown(ILogger log, string problem);
+
+    [LoggerMessage(156, LogLevel.Information, "{Node} can use the membership table again")]
+    public static partial void DatabaseBack(ILogger log, NodeId node);
+
     [LoggerMessage(120, LogLevel.Warning,
         "{Node} cannot report its state to systemd: {Reason}. It serves, but a unit with Type=notify does not count as"
         + " started: check NOTIFY_SOCKET")]

@@ -15,7 +15,8 @@ internal sealed class NodeView(
     {
         get
         {
-            var replica = runner.AddTo(base.Status).OrProblem(ProblemCodes.SiloRefused, runner.Problem);
+            var replica = runner.AddTo(base.Status).OrProblem(ProblemCodes.SiloRefused, runner.Problem)
+                .OrProblem(ProblemCodes.MembershipUnavailable, runner.DatabaseProblem);
             return replica with
             {
                 Silo = Name(runner.State),
@@ -25,8 +26,6 @@ internal sealed class NodeView(
             };
         }
     }
-
-    protected override double? OwnedShare => runner.OwnedShare;
 
     /// <summary>The operator may have changed the file a moment ago.</summary>
     protected override void BeforeChange() => file?.Check();

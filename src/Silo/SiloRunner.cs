@@ -6,6 +6,7 @@ using Orleans;
 using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
+using OrleansKv.Grains;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
@@ -46,6 +47,8 @@ internal sealed class SiloRunner(
     private volatile IReadOnlyDictionary<NodeId, NodeAddress> _nodes = node.Nodes;
     private volatile SiloState _state = options is null ? SiloState.None : SiloState.Starting;
     private volatile string? _problem;
+    private volatile string? _databaseProblem;
+    private volatile IClusterMembershipService? _membership;
     private Task _running = Task.CompletedTask;
     private bool _failedToJoin;
 
@@ -54,18 +57,12 @@ internal sealed class SiloRunner(
     /// <summary>Why no silo will be up until someone does something; null: nothing is wrong, or it may pass.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The share of all possible keys that this node owns; null in a cluster without silos.</summary>
-    public double? OwnedShare => options is null ? null : Rendezvous.ShareOf(node.Node, host.Owners.Eligible.ToArray());
+    /// <summary>Why the membership database cannot be used; null if it can, or if there is none.</summary>
+    public string? DatabaseProblem => _databaseProblem;
 
-    /// <summary>Adds what clients need to follow the cluster: the owners of keys, and the gateways.</summary>
-    public ClusterStatus AddTo(ClusterStatus status) => options is null ? status : status with
-    {
-        Owners = [.. host.Owners.Eligible.ToArray().Select(owner => owner.ToString())],
-        Nodes = [.. status.Nodes.Select(listed => listed with
-        {
-            Gateway = _nodes.GetValueOrDefault(NodeId.Parse(listed.Node))?.Gateway,
-        })],
-    };
+    /// <summary>Adds the owners of keys, the gateways and the silos.</summary>
+    public ClusterStatus AddTo(ClusterStatus status) =>
+        options is null ? status : status.WithSilos(host, _nodes, _membership?.CurrentSnapshot);
 
     /// <summary>Starts the silo in the background, and retries failures until disposed.</summary>
     /// <param name="view">The status of this node, as reported by the silo's grains.</param>
@@ -136,10 +133,28 @@ internal sealed class SiloRunner(
     {
         if (_stop.IsCancellationRequested) return;
         (_state, _problem) = (SiloState.Down, (e as ForeignTableException)?.Message);
+        _databaseProblem = Unusable(e as DbException ?? e.InnerException as DbException);
         if (!_downs.IsDue(nameof(SiloState.Down))) return;
         if (_problem is { } problem) Log.SiloRefused(_log, node.Node, problem);
         else Log.SiloDown(_log, node.Node, Explain(e));
     }
+
+    /// <summary>A silo that is up outlasts an outage of its database, so nothing else would show it.</summary>
+    private void ReportDatabase(Exception? error)
+    {
+        if (error is null && _databaseProblem is not null)
+        {
+            _downs.Clear();
+            Log.DatabaseBack(_log, node.Node);
+        }
+        _databaseProblem = Unusable(error);
+        if (_databaseProblem is { } problem && _downs.IsDue(nameof(DatabaseProblem))) Log.DatabaseDown(_log, problem);
+    }
+
+    private string? Unusable(Exception? error) => error is null
+        ? null
+        : $"{node.Node} cannot use the membership table in {MembershipSchema.NameOf(options!.Membership)}: "
+            + MembershipSchema.Describe(error);
 
     private string Explain(Exception e) => e switch
     {
@@ -179,8 +194,8 @@ internal sealed class SiloRunner(
         }
         finally
         {
-            // The silo of a removed node cannot leave its table, and tries for minutes: its clients must not wait.
-            if (host.IsRemoved) await closing.CancelAsync();
+            // A silo that was removed or declared dead may take long to stop, and its gateway would hold calls.
+            if (host.IsRemoved || dead.Task.IsCompleted) await closing.CancelAsync();
             await orleans.StopAsync(waits: !host.IsRemoved);
         }
     }
@@ -188,7 +203,8 @@ internal sealed class SiloRunner(
     /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
     private async Task ServeAsync(SiloHost orleans, Task<string> dead, AddressWatch? address)
     {
-        (_state, _problem) = (SiloState.Up, null);
+        _membership = orleans.Services.GetRequiredService<IClusterMembershipService>();
+        (_state, _problem, _databaseProblem) = (SiloState.Up, null, null);
         _downs.Clear();
         Log.SiloUp(_log, node.Node);
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
@@ -203,6 +219,7 @@ internal sealed class SiloRunner(
         await serving.CancelAsync();
         if (host.Proposers.Grains is { } grains) host.Proposers.Detach(grains);
         _state = SiloState.Down;
+        _membership = null;
     }
 
     /// <returns>Null for a table in the store, which cannot be replaced while the node runs.</returns>
@@ -211,7 +228,7 @@ internal sealed class SiloRunner(
         if (options!.Membership == MembershipOptions.Quorum) return null;
         var silo = orleans.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         var view = orleans.Services.GetRequiredService<IClusterMembershipService>();
-        return new TableWatch(options.Membership, silo, () => view.CurrentSnapshot.Version.Value)
+        return new TableWatch(options.Membership, silo, () => view.CurrentSnapshot.Version.Value, ReportDatabase)
             .UntilLostAsync(new MembershipTime(time), cancellation);
     }
 

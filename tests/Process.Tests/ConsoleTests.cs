@@ -136,6 +136,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await using var page = await Browser.OpenAsync(ConsoleOf("A"));
         await kv.OkAsync("server kill B");
         await page.SeesAsync("article[data-node=B] .problem", "The other nodes serve its keys.");
+        await page.SeesAsync("article[data-node=A] .silo", "Active · gateway 127.0.0.1:");
         await kv.OkAsync("server kill C");
         await page.SeesAsync(Card("A"), "No majority");
         await page.SeesAsync("article[data-node=C] .problem", "No answer");

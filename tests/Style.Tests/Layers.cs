@@ -32,7 +32,7 @@ public partial class Layers
             "Core", "Common", "Client", "Orleans", "Orleans.Membership", "Consensus", "Storage", "Replication", "Api",
             "Engine", "Hosting",
         ],
-        ["Orleans.TestingHost"] = ["Orleans.Embedded"],
+        ["Orleans.TestingHost"] = ["Client.Orleans", "Orleans.Embedded", "Grains", "Hosting", "Orleans.Membership"],
         ["Aspire.Hosting"] = ["Orleans.Embedded"],
         ["Grains"] = ["Engine", "Replication", "Grains.Abstractions"],
         ["Silo"] =

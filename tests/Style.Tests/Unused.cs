@@ -26,7 +26,6 @@ public class Unused
         ["OrleansKv.Replication.ReplicaHost.Seen"] = "shows the simulation which disks a node has seen",
         ["OrleansKv.Storage.MemoryStore.Damage"] = "alters an entry below every checksum",
         ["OrleansKv.Storage.RowCache.Bytes"] = "shows that the cache stays within its bound",
-        ["OrleansKv.Storage.RocksStore.Open"] = "opens a folder in one step, without asking the peers",
         ["OrleansKv.Storage.RocksStore.Flush"] = "moves rows from memory to files",
     };
 

@@ -274,6 +274,9 @@ internal sealed partial class Examination(
             + " with 'kv node replace'.",
         { ProblemCode: ProblemCodes.ManyRetries } =>
             "Look for a client that sends Idempotency-Age with its first attempts, or whose timeout is too short.",
+        { ProblemCode: ProblemCodes.MembershipUnavailable } =>
+            "The node serves, but no silo can join or be evicted. Start or repair the database. After a change of its"
+            + " password, correct \"membership\" in the cluster file before you restart a node.",
         { Ready: true } or { Fill: not null } or { Removed: true } => null,
         // An emptied disk belongs to no cluster either, but its problem says what to do.
         { ProblemCode: ProblemCodes.NoVote } => null,

@@ -216,4 +216,13 @@ public sealed record NodeStatus(
 
     /// <summary>Where Orleans clients reach it, host:port; null if it has no silo.</summary>
     public string? Gateway { get; init; }
+
+    /// <summary>Its newest silo; null if it has had none, or the silo of the node that answers is not up.</summary>
+    public SiloMembership? Membership { get; init; }
 }
+
+/// <summary>A node's silo, as Orleans' membership shows it.</summary>
+/// <param name="Status">The name of Orleans' SiloStatus, such as "Joining", "Active" or "Dead".</param>
+/// <param name="Silo">Its address and generation, as in the logs of Orleans.</param>
+/// <param name="Gateway">The IP address and port that the membership table gives to Orleans clients.</param>
+public sealed record SiloMembership(string Status, string Silo, string Gateway);

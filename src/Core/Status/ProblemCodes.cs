@@ -21,6 +21,7 @@ internal static class ProblemCodes
     public const string ManyRetries = "many-retries";
     public const string ClocksDiffer = "clocks-differ";
     public const string SiloRefused = "silo-refused";
+    public const string MembershipUnavailable = "membership-unavailable";
 
     // A node that is still opening its store has no status, and sends these with a 503.
     public const string Converting = "converting";

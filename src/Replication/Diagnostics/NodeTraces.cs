@@ -5,8 +5,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Replication.Diagnostics;
 
 /// <summary>
-/// The spans of a node: where the time of a client's request goes. A node adds spans to sampled traces only, and begins
-/// none of its own. Without a listener each of these calls checks one field.
+/// The spans of a node: where the time of a client's request goes. Only its doors begin traces; the rest adds spans to
+/// sampled ones. Without a listener each of these calls checks one field.
 /// </summary>
 public static class NodeTraces
 {
@@ -20,6 +20,10 @@ public static class NodeTraces
     /// <summary>The sampled span of the calling code; null if there is none.</summary>
     internal static TraceParent? Current =>
         Source.HasListeners() && Activity.Current is { Recorded: true } span ? new(span.TraceId, span.SpanId) : null;
+
+    /// <summary>Begins the span of an Orleans client's call, as the web server does for a request.</summary>
+    public static Activity? EnterGateway(string method, ActivityContext parent) =>
+        Source.StartActivity("gateway", ActivityKind.Server, parent)?.SetTag("rpc.method", method);
 
     /// <summary>Begins the span of the calling async method, which disposes it.</summary>
     internal static Activity? Enter(string name, TraceParent? parent, NodeId node) => parent is null

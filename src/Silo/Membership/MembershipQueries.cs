@@ -34,6 +34,12 @@ internal static class MembershipQueries
             LEFT JOIN OrleansMembershipTable m ON m.DeploymentId = v.DeploymentId
         """;
 
+    /// <summary>Orleans works without this query, and uses it in every cluster of a database that has it.</summary>
+    public const string Optional = "CleanupDefunctSiloEntryKey";
+
+    public static readonly string[] TableNames =
+        ["OrleansQuery", "OrleansMembershipVersionTable", "OrleansMembershipTable"];
+
     public static string Tables(string timeType) => $"""
         CREATE TABLE IF NOT EXISTS OrleansQuery (
             QueryKey varchar(64) NOT NULL PRIMARY KEY,
@@ -54,6 +60,9 @@ internal static class MembershipQueries
             StartTime {timeType} NOT NULL,
             IAmAliveTime {timeType} NOT NULL,
             PRIMARY KEY (DeploymentId, Address, Port, Generation));
+        """;
+
+    public const string OwnerTable = $"""
         CREATE TABLE IF NOT EXISTS {Owner} (
             DeploymentId varchar(150) NOT NULL PRIMARY KEY,
             ClusterId varchar(32) NOT NULL,
@@ -109,7 +118,7 @@ internal static class MembershipQueries
             """),
         // Orleans 10.4 reads all rows, selects the dead ones whose start, heartbeat and votes are all old, and
         // deletes each with this query, if it is unchanged. The query above is required but not used.
-        ("CleanupDefunctSiloEntryKey", $"""
+        (Optional, $"""
             DELETE FROM OrleansMembershipTable
             WHERE {OneSilo} AND Status = {Dead} AND StartTime = @StartTime AND IAmAliveTime = @IAmAliveTime
                 AND coalesce(SuspectTimes, '') = coalesce(@SuspectTimes, '')

@@ -7,13 +7,15 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// Creates the membership table and the queries that Orleans reads from it, if they are missing. They are needed to
-/// change the membership, not to serve.
+/// Creates the membership table and the queries that Orleans reads from it, if they are missing. Other clusters may
+/// share the database, so nothing that exists is changed, and a complete schema needs no right to create tables.
 /// </summary>
 public static class MembershipSchema
 {
     public const string Sqlite = "System.Data.SQLite";
     public const string PostgreSql = "Npgsql";
+
+    private const string MayCreate = "SELECT 'yes' WHERE has_schema_privilege(current_schema(), 'CREATE')";
 
     /// <summary>Validates the options without connecting to the database. "quorum" needs none.</summary>
     /// <exception cref="StartException">
@@ -35,8 +37,15 @@ public static class MembershipSchema
         }
         catch (ArgumentException e)
         {
-            throw new StartException($"the membership's connection string is not valid: {e.Message}", e);
+            // Npgsql quotes what it takes for a name, which may be a part of the password.
+            var why = options.Invariant == Sqlite
+                ? e.Message
+                : "write it as Host=db;Username=kv;Password='...';Database=kv, with the names that Npgsql knows";
+            throw new StartException($"the membership's connection string is not valid: {why}");
         }
+        if (options.Invariant == PostgreSql && new NpgsqlConnectionStringBuilder(options.ConnectionString) is var parts
+            && $"{parts.Host}{parts.Username}{parts.Database}".Contains('=')) // errors would repeat a password in them
+            throw new StartException("the membership's connection string lacks a semicolon between two of its parts");
         if (string.IsNullOrEmpty(server))
             throw new StartException(
                 "the membership's connection string has no "
@@ -58,10 +67,11 @@ public static class MembershipSchema
         }
         catch (DbException e) when (IsPermanent(e))
         {
+            var advice = e.SqlState == PostgresErrorCodes.InsufficientPrivilege
+                ? "have an administrator create the tables and grant access to them (docs/configuration.md, PostgreSQL)"
+                : "correct \"membership\" in the cluster file or the database";
             throw new StartException(
-                $"the membership database {Server(options)} cannot be used: {e.Message};"
-                + " correct \"membership\" in the cluster file or the database",
-                e);
+                $"the membership database {Server(options)} cannot be used: {Describe(e)}; {advice}", e);
         }
     }
 
@@ -74,6 +84,9 @@ public static class MembershipSchema
             || state is PostgresErrorCodes.InvalidCatalogName or PostgresErrorCodes.InsufficientPrivilege,
         _ => false,
     };
+
+    /// <summary>The error in one line: PostgreSQL adds positions and details in further lines.</summary>
+    internal static string Describe(Exception e) => e.Message.Split('\n')[0].TrimEnd('\r', '.');
 
     /// <summary>The database as people know it; without credentials.</summary>
     public static string NameOf(MembershipOptions options)
@@ -106,10 +119,26 @@ public static class MembershipSchema
         var isSqlite = options.Invariant == Sqlite;
         // Serializes nodes that start at the same time.
         if (!isSqlite) await RunAsync(connection, transaction, "SELECT pg_advisory_xact_lock(7240391)");
-        await RunAsync(connection, transaction, MembershipQueries.Tables(isSqlite ? "TEXT" : "timestamptz"));
-        foreach (var (key, text) in MembershipQueries.All(isSqlite))
-            await StoreAsync(connection, transaction, key, text);
+        foreach (var table in MembershipQueries.TableNames)
+            if (!await HasTableAsync(connection, transaction, table))
+                await RunAsync(connection, transaction, MembershipQueries.Tables(isSqlite ? "TEXT" : "timestamptz"));
+        var stored = await ReadAsync(connection, transaction, "SELECT QueryKey FROM OrleansQuery");
+        var queries = MembershipQueries.All(isSqlite).ToLookup(query => stored.Contains(query.Key));
+        foreach (var (key, text) in queries[false])
+            if (key != MembershipQueries.Optional || !queries[true].Any())
+                await StoreAsync(connection, transaction, key, text);
+        if (!await HasTableAsync(connection, transaction, MembershipQueries.Owner)
+            && (isSqlite || await ReadAsync(connection, transaction, MayCreate) is [_]))
+            await RunAsync(connection, transaction, MembershipQueries.OwnerTable);
         await transaction.CommitAsync();
+    }
+
+    internal static async Task<bool> HasTableAsync(DbConnection connection, DbTransaction? transaction, string name)
+    {
+        var query = connection is SqliteConnection
+            ? $"SELECT name FROM sqlite_master WHERE name = '{name}'"
+            : $"SELECT 'yes' WHERE to_regclass('{name}') IS NOT NULL";
+        return await ReadAsync(connection, transaction, query) is [_];
     }
 
     internal static async Task<DbConnection> OpenAsync(MembershipOptions options)
@@ -136,6 +165,18 @@ public static class MembershipSchema
         await command.ExecuteNonQueryAsync();
     }
 
+    /// <returns>The first column of each row.</returns>
+    private static async Task<List<string>> ReadAsync(DbConnection connection, DbTransaction? transaction, string text)
+    {
+        await using var command = connection.CreateCommand();
+        command.Transaction = transaction;
+        command.CommandText = text;
+        await using var reader = await command.ExecuteReaderAsync();
+        List<string> rows = [];
+        while (await reader.ReadAsync()) rows.Add(reader.GetString(0));
+        return rows;
+    }
+
     private static async Task StoreAsync(
         DbConnection connection, DbTransaction transaction, string key, string text)
     {
@@ -143,7 +184,7 @@ public static class MembershipSchema
         command.Transaction = transaction;
         command.CommandText = """
             INSERT INTO OrleansQuery (QueryKey, QueryText) VALUES (@Key, @Text)
-            ON CONFLICT (QueryKey) DO UPDATE SET QueryText = excluded.QueryText
+            ON CONFLICT DO NOTHING
             """;
         Add(command, "@Key", key);
         Add(command, "@Text", text);

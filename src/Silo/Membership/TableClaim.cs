@@ -12,7 +12,8 @@ namespace OrleansKv.Silo.Membership;
 /// </summary>
 /// <remarks>
 /// A store that was recovered has a new cluster id at the same addresses, and one whose addresses were changed has the
-/// old id at new ones. It takes the table over unless silos of the other one live: then it is a copy.
+/// old id at new ones. It takes the table over unless silos of the other one live: then it is a copy. If the
+/// account may not create the table of the claim, only the living silos of a store keep another one out.
 /// </remarks>
 /// <param name="table">The membership table, as Orleans uses it.</param>
 /// <param name="cluster">The id of the cluster whose store this is.</param>
@@ -76,6 +77,7 @@ internal sealed class TableClaim(
     private async Task<TableOwner?> ReadAsync(CancellationToken cancellation)
     {
         await using var connection = await MembershipSchema.OpenAsync(membership);
+        if (!await MembershipSchema.HasTableAsync(connection, null, MembershipQueries.Owner)) return null;
         await using var command = Command(connection, MembershipQueries.ReadOwner);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         return await reader.ReadAsync(cancellation) ? new(reader.GetString(0), reader.GetString(1)) : null;
@@ -85,6 +87,7 @@ internal sealed class TableClaim(
     private async Task<bool> TryWriteAsync(TableOwner? before, CancellationToken cancellation)
     {
         await using var connection = await MembershipSchema.OpenAsync(membership);
+        if (!await MembershipSchema.HasTableAsync(connection, null, MembershipQueries.Owner)) return true;
         var text = before is null ? MembershipQueries.InsertOwner : MembershipQueries.ReplaceOwner;
         await using var command = Command(connection, text);
         MembershipSchema.Add(command, "@ClusterId", _self.ClusterId);

@@ -13,7 +13,9 @@ namespace OrleansKv.Silo.Membership;
 /// those that join the new table, and could keep them from joining.
 /// </summary>
 /// <param name="seen">The newest version of the table that the silo has seen.</param>
-internal sealed class TableWatch(MembershipOptions membership, SiloAddress silo, Func<long> seen)
+/// <param name="report">Called after each check with the error of the database; null if it has answered.</param>
+internal sealed class TableWatch(
+    MembershipOptions membership, SiloAddress silo, Func<long> seen, Action<Exception?> report)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
@@ -40,11 +42,14 @@ internal sealed class TableWatch(MembershipOptions membership, SiloAddress silo,
             MembershipSchema.Add(command, "@Port", silo.Endpoint.Port);
             MembershipSchema.Add(command, "@Generation", silo.Generation);
             await using var reader = await command.ExecuteReaderAsync(cancellation);
+            report(null);
             return !await reader.ReadAsync(cancellation) || reader.GetInt32(0) < newest;
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            return MeansLoss(e);
+            if (MeansLoss(e)) return true;
+            report(e);
+            return false;
         }
     }
 
@@ -58,12 +63,13 @@ internal sealed class TableWatch(MembershipOptions membership, SiloAddress silo,
         _ => false,
     };
 
-    /// <summary>To the file that has the name now. It is not created.</summary>
+    /// <summary>A pooled connection would outlast a replaced file or a changed password. No file is created.</summary>
     private DbConnection Connection() => membership.Invariant == MembershipSchema.Sqlite
         ? new SqliteConnection(new SqliteConnectionStringBuilder(membership.ConnectionString)
         {
             Pooling = false,
             Mode = SqliteOpenMode.ReadWrite,
         }.ConnectionString)
-        : new NpgsqlConnection(membership.ConnectionString);
+        : new NpgsqlConnection(
+            new NpgsqlConnectionStringBuilder(membership.ConnectionString) { Pooling = false }.ConnectionString);
 }

@@ -35,6 +35,24 @@ public abstract class AdoNetTableTests : TableTests
         Assert.Single((await table.Rows.ReadAllAsync()).Members);
     }
 
+    /// <summary>Orleans' older scripts lack both cleanup queries, and only the first is required.</summary>
+    [Fact]
+    public virtual async Task Queries_that_exist_are_kept_and_only_required_ones_are_added()
+    {
+        var membership = await NewMadeAsync();
+        await MembershipRows.RunAsync(membership, """
+            UPDATE OrleansQuery SET QueryText = 'theirs';
+            DELETE FROM OrleansQuery WHERE QueryKey LIKE 'Cleanup%'
+            """);
+
+        await MembershipSchema.EnsureAsync(membership);
+
+        await using var connection = await MembershipSchema.OpenAsync(membership);
+        await using var ours = connection.CreateCommand();
+        ours.CommandText = "SELECT count(*) || ' ' || min(QueryKey) FROM OrleansQuery WHERE QueryText <> 'theirs'";
+        Assert.Equal("1 CleanupDefunctSiloEntriesKey", await ours.ExecuteScalarAsync());
+    }
+
     /// <summary>The statement itself: between its read and its delete another silo may write.</summary>
     [Fact]
     public virtual async Task Cleanup_leaves_a_row_that_changed_since_it_was_read()

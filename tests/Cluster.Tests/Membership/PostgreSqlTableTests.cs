@@ -62,5 +62,9 @@ public sealed class PostgreSqlTableTests(PostgreSql server) : AdoNetTableTests
     public override Task Clients_find_the_gateways_of_the_living() =>
         base.Clients_find_the_gateways_of_the_living();
 
+    [PostgreSqlFact]
+    public override Task Queries_that_exist_are_kept_and_only_required_ones_are_added() =>
+        base.Queries_that_exist_are_kept_and_only_required_ones_are_added();
+
     private protected override Task<MembershipOptions> NewDatabaseAsync() => server.NewDatabaseAsync();
 }

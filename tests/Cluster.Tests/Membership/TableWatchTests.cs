@@ -23,7 +23,7 @@ public abstract class TableWatchTests
                 StartTime, IAmAliveTime)
             VALUES ('{ClusterName.Default}', '127.0.0.1', 3201, 7, 'A', 'host', 3, '2025-01-02', '2025-01-02')
             """);
-        var watch = new TableWatch(membership, SiloAddress.New(IPAddress.Loopback, 3201, 7), () => 5);
+        var watch = new TableWatch(membership, SiloAddress.New(IPAddress.Loopback, 3201, 7), () => 5, Assert.Null);
         Assert.False(await watch.IsLostAsync(CancellationToken.None));
         await change(membership);
         Assert.Equal(isLost, await watch.IsLostAsync(CancellationToken.None));

@@ -9,6 +9,7 @@ using OpenTelemetry.Trace;
 using OrleansKv.Api;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
+using OrleansKv.Grains;
 using OrleansKv.Silo.Telemetry;
 
 namespace OrleansKv.Cluster.Tests.Metrics;
@@ -74,6 +75,23 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         Assert.Equal(
             [$"grain {name}", "GET "],
             Ancestors(grain, spans.All).Select(span => $"{span.DisplayName} {NodeOf(span)}"));
+    }
+
+    [Fact]
+    public async Task A_trace_leads_from_an_Orleans_client_through_its_gateway_to_the_grain()
+    {
+        var (spans, key) = (new Spans(), Cluster.NewKey());
+        using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
+            .AddSource(OrleansKvDiagnostics.ActivitySourceName).AddInMemoryExporter(spans).Build();
+
+        await Cluster.Store.Client.SetAsync(key, 1);
+        await Cluster.Client.GetGrain<IKeyGrain>(key).IncrementAsync();
+
+        foreach (var call in new[] { "set", "increment" })
+            await Poll.UntilAsync($"the trace of the {call} is whole", () => spans.All.Any(span =>
+                Ancestors(span, spans.All).Select(each => each.DisplayName).ToArray()
+                    is ["grain", .., "gateway", var root] && root == call));
+        Assert.DoesNotContain(spans.All, span => span.TagObjects.Any(tag => $"{tag.Value}".Contains(key)));
     }
 
     private static string NodeOf(Activity span) => $"{span.GetTagItem("orleanskv.node")}";

@@ -111,7 +111,7 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
 
     /// <summary>The system accepts connections for a process that hangs.</summary>
     [Fact]
-    public async Task Gateways_that_hang_or_refuse_connections_are_left_out_unless_all_do()
+    public async Task Gateways_that_hang_or_refuse_connections_are_left_out_at_the_start_unless_all_do()
     {
         using var hung = new TcpListener(IPAddress.Loopback, 0);
         hung.Start();
@@ -127,8 +127,10 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
                 .AddOrleansClient(client => client.UseGateways(gateways)).BuildServiceProvider();
             var list = services.GetRequiredService<IGatewayListProvider>();
             var period = services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod;
-            Assert.Equal(list.MaxStaleness, period);
-            return [.. (await list.GetGateways()).Select(gateway => gateway.Authority)];
+            Assert.Equal(GatewayAddresses.RefreshPeriod, period);
+            var first = await list.GetGateways();
+            Assert.Equal(gateways, (await list.GetGateways()).Select(gateway => gateway.Authority));
+            return [.. first.Select(gateway => gateway.Authority)];
         }
     }
 

@@ -22,6 +22,7 @@ public sealed class PostgreSqlOutageTests(PostgreSql server, ITestOutputHelper o
 
         await server.StopAsync();
         var changes = await WriteEverywhereAsync(cluster);
+        await cluster.Nodes.DiagnoseAsync("cannot use the membership table", "Start or repair the database");
         await server.StartAsync();
 
         output.WriteLine($"{changes} changes were committed while PostgreSQL was down for {Outage}");

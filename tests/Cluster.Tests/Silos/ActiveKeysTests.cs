@@ -68,7 +68,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     private async Task<bool> AreFew()
     {
         var all = await Cluster.Nodes[0].Grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics();
-        var silos = all.Where(s => s.GrainId.Type == KeyGrain.Type).CountBy(s => s.SiloAddress).ToArray();
+        var silos = all.Where(s => s.GrainId.Type == StoreGrainTypes.Key).CountBy(s => s.SiloAddress).ToArray();
         return silos.Length == Cluster.Nodes.Count && silos.All(s => s.Value <= SiloCluster.MostActive);
     }
 }

@@ -1,5 +1,8 @@
+using System.Net;
+using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
+using OrleansKv.TestingHost.Nodes;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster.Tests.Silos;
@@ -27,8 +30,6 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
             Assert.Equal("after", await one.TextAsync(key));
         })).Soon();
         output.WriteLine($"{keys.Length} keys read and written after {watch.ElapsedMilliseconds} ms");
-        await Task.WhenAll(b.SeesAsync(b.Id, c.Id), c.SeesAsync(b.Id, c.Id));
-        output.WriteLine($"the membership is without it after {watch.ElapsedMilliseconds} ms");
 
         await stop.CancelAsync();
         foreach (var count in await Task.WhenAll(traffic)) Assert.True(count > 0);
@@ -118,31 +119,113 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         await counting.Soon();
     }
 
-    [Fact]
-    public async Task A_node_that_comes_back_with_its_disk_catches_up_and_agrees()
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_node_that_comes_back_with_its_disk_catches_up_and_agrees(bool isKilled)
     {
-        var (lost, other) = (Cluster.Nodes[0], Cluster.Nodes[1]);
+        var (store, lost) = (Cluster.Store, Cluster.Store.A);
         var keys = Cluster.Nodes
             .SelectMany(n => Enumerable.Range(0, 5).Select(_ => Cluster.NewKey(n.Id))).ToArray();
-        foreach (var key in keys) await other.SetAsync(key, "before");
-        await Cluster.KillAsync(lost);
-        foreach (var key in keys[..^1]) await other.SetAsync(key, "after");
-        await other.DeleteAsync(keys[^1]);
+        foreach (var key in keys) await store.Client.SetStringAsync(key, "before");
+        await (isKilled ? lost.KillAsync() : lost.StopAsync());
+        Assert.DoesNotContain(lost, keys.Select(store.OwnerOf));
+        Assert.Equal("Dead", (await store.ClientOverHttp.GetStatusAsync()).Nodes[0].Membership?.Status);
+        foreach (var key in keys[..^1]) await store.Client.SetStringAsync(key, "after");
+        await store.ClientOverHttp.DeleteAsync(keys[^1]);
 
-        await Cluster.RestartAsync(lost);
+        await lost.RestartAsync();
+        await store.WaitUntilReplicasAgreeAsync();
+
+        foreach (var key in keys[..^1]) Assert.Equal("after", await lost.GetLocalStringAsync(key));
+        Assert.Null(await lost.GetLocalStringAsync(keys[^1]));
+        Assert.Equal(lost, store.OwnerOf(keys[0]));
+        var silo = (await store.Client.GetStatusAsync()).Nodes[0].Membership;
+        Assert.Equal(new("Active", $"{Cluster.Nodes[0].Silo!.SiloAddress}", store.Gateways[0]), silo);
+        Assert.IsType<WriteResult.Committed>(await Cluster.Nodes[0].SetAsync(keys[0], "by the one that is back"));
+        Assert.Equal("by the one that is back", await Cluster.Nodes[1].TextAsync(keys[0]));
+    }
+
+    /// <summary>Its silo stays active, and each client meets it: one of the three is its gateway.</summary>
+    [Fact]
+    public async Task Clients_and_keys_leave_a_node_that_is_cut_off()
+    {
+        var store = Cluster.Store;
+        using var http = new HttpClient();
+        foreach (var node in store.Nodes)
+        {
+            var key = Cluster.NewKey(NodeId.Parse(node.Name));
+            await node.CutOffAsync();
+
+            Assert.NotEqual(node, store.OwnerOf(key));
+            Assert.Equal(1, await store.Client.IncrementAsync(key));
+            Assert.Equal(2, await store.ClientOverHttp.IncrementAsync(key));
+            Assert.Equal(3, await store.Grains.GetGrain<IKeyGrain>(key).IncrementAsync());
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync(node.Url + key)).StatusCode);
+            Assert.Null(await node.GetLocalStringAsync(key));
+            var difference = ReplicaComparison.Difference([.. Cluster.Nodes.Select(each => each.Inner)]);
+            Assert.Contains($"{node}, which is cut off, has", difference);
+
+            await node.HealAsync();
+            Assert.Equal(node, store.OwnerOf(key));
+        }
+        await store.WaitUntilReplicasAgreeAsync();
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_write_whose_answers_are_lost_is_applied_once(bool isOverHttp)
+    {
+        var (store, key) = (Cluster.Store, $"a b/{Cluster.NewKey()}");
+        var client = isOverHttp ? store.ClientOverHttp : store.Client;
+        Func<Task>[] writes =
+        [
+            () => client.SetAsync(key, 1),
+            () => client.IncrementAsync(key),
+            () => client.BatchAsync([new BatchOperation.Increment(key)]),
+            () => client.UpdateManyAsync([key], draft => draft.Set(key, draft.Get<int>(key) + 1)),
+        ];
+        foreach (var write in writes)
+        {
+            var before = store.LostAnswers;
+            store.LoseAnswers(key);
+            await client.SetAsync(key + "2", await client.GetManyAsync<int>([key]));
+            Assert.Equal(before, store.LostAnswers);
+            await write();
+            Assert.Equal(before + 1, store.LostAnswers);
+        }
+        store.LoseAnswers(key, int.MaxValue);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.IncrementAsync(key));
+        store.LoseAnswers(key, 0);
+        Assert.Equal(6, await client.IncrementAsync(key));
+    }
+
+    [Fact, Tier(2)]
+    public async Task A_client_returns_to_gateways_that_have_refused_it_when_its_own_loses_the_majority()
+    {
+        var (store, key) = (Cluster.Store, Cluster.NewKey());
+        await Task.WhenAll(store.B.KillAsync(), store.C.KillAsync());
+        Assert.IsType<ReadResult.Unavailable>(await store.Client.TryGetAsync(key, new() { Deadline = new(0, 0, 2) }));
         await Cluster.MakeWholeAsync();
 
-        var took = await Poll.UntilAsync("the replica caught up", async () =>
-        {
-            foreach (var key in keys[..^1])
-                if (await lost.TextAsync(key, Consistency.Local) != "after")
-                    return false;
-            return await lost.TextAsync(keys[^1], Consistency.Local) is null;
-        });
-        output.WriteLine($"caught up {took.TotalMilliseconds:0} ms after it was back");
-        foreach (var key in keys[..^1]) Assert.Equal("after", await lost.TextAsync(key));
-        Assert.IsType<WriteResult.Committed>(await lost.SetAsync(keys[0], "by the one that is back"));
-        Assert.Equal("by the one that is back", await other.TextAsync(keys[0]));
+        await store.A.CutOffAsync();
+
+        Assert.Equal(1, await store.Client.IncrementAsync(key));
+    }
+
+    [Fact, Tier(2)]
+    public async Task A_write_that_finds_no_gateway_is_not_applied_and_the_data_outlasts_all_nodes()
+    {
+        var (store, key) = (Cluster.Store, Cluster.NewKey());
+        await store.Client.SetStringAsync(key, "before");
+        foreach (var node in store.Nodes) await node.KillAsync();
+        var brief = TimeSpan.FromSeconds(1);
+        Assert.IsType<ReadResult.Unavailable>(await store.Client.TryGetAsync(key, new() { Deadline = brief }));
+
+        await Assert.ThrowsAsync<ChangeNotAppliedException>(
+            () => store.Client.SetStringAsync(key, "after", new() { Deadline = brief }));
+
+        await Cluster.MakeWholeAsync();
+        Assert.Equal("before", await store.Client.GetStringAsync(key));
     }
 
     [Fact]

@@ -29,7 +29,6 @@ public sealed class WatchTests(SiloCluster cluster) : SiloTest(cluster), IClassF
             await Cluster.KillAsync(lost);
             await WriteAsync(writer, prefix, written, $"without {lost.Id}");
             await ToldAsync(written);
-            await Cluster.RestartAsync(lost);
             await Cluster.MakeWholeAsync();
         }
         await stop.CancelAsync();

@@ -48,6 +48,9 @@ public sealed class PostgreSql : IAsyncLifetime
         var error = await made.StandardError.ReadToEndAsync();
         await made.WaitForExitAsync();
         Assert.True(made.ExitCode == 0, error);
+        await File.WriteAllLinesAsync(
+            Path.Combine(_folder["data"], "pg_hba.conf"),
+            ["host all orleans 127.0.0.1/32 trust", "host all all 127.0.0.1/32 scram-sha-256"]);
         await StartAsync();
     }
 

@@ -25,6 +25,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public string MembershipFile => _nodes.MembershipFile;
 
+    public LocalCluster Nodes => _nodes;
+
     public Node this[string node] => _nodes.Nodes.Single(n => n.Name == node);
 
     /// <param name="membership">By default SQLite in the cluster's folder.</param>

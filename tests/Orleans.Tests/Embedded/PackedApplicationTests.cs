@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests.Embedded;
@@ -101,16 +102,41 @@ public sealed class PackedApplicationTests
 
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
+    /// <summary>As a reader copies it: only the references to projects become references to packages.</summary>
+    [Fact, Tier(2)]
+    public async Task The_shop_sample_passes_its_fault_tests()
+    {
+        using var folder = new TempFolder();
+        await PackAsync(folder["packed"]);
+        foreach (var project in new[] { "Shop", "Shop.Tests" })
+            foreach (var file in Directory.GetFiles(Path.Combine(Repository.Root, "samples", project)))
+                await File.WriteAllTextAsync(
+                    Path.Combine(Directory.CreateDirectory(folder[project]).FullName, Path.GetFileName(file)),
+                    Regex.Replace(
+                        await File.ReadAllTextAsync(file), @"<ProjectReference Include=""\.\./\.\./src/([^/]+)/.*",
+                        $"""<PackageReference Include="OrleansKv.$1" VersionOverride="{Version}" />"""));
+        File.Copy(Path.Combine(Repository.Root, "Directory.Packages.props"), folder["Directory.Packages.props"]);
+        await File.WriteAllTextAsync(folder["nuget.config"], Sources(folder["packed"]));
+        await File.WriteAllTextAsync(folder["Directory.Build.props"], """
+            <Project>
+              <PropertyGroup>
+                <TargetFramework>net10.0</TargetFramework>
+                <ImplicitUsings>enable</ImplicitUsings>
+                <Nullable>enable</Nullable>
+                <RestorePackagesPath>../restored</RestorePackagesPath>
+                <NuGetAudit>false</NuGetAudit>
+              </PropertyGroup>
+            </Project>
+            """);
+
+        Assert.Matches("Failed: +0, Passed: +3,", await OkAsync("test", folder["Shop.Tests"]));
+    }
+
     [LongFact]
     public async Task It_is_tested_grows_to_three_silos_is_restored_and_cannot_compile_against_the_replica()
     {
         using var folder = new TempFolder();
-        string[] projects =
-            ["Core", "Client", "Orleans", "Orleans.Embedded", "Orleans.Streaming", "Orleans.TestingHost"];
-        foreach (var project in projects)
-            await OkAsync(
-                "pack", Path.Combine(Repository.Root, "src", project), "--no-build", "-c", Configuration, "-o",
-                folder["packed"], $"-p:MinVerVersionOverride={Version}", $"-p:Version={Version}");
+        await PackAsync(folder["packed"]);
         var source = Directory.CreateDirectory(folder["shop"]).FullName;
         await File.WriteAllTextAsync(Path.Combine(source, "shop.csproj"), Project);
         await File.WriteAllTextAsync(Path.Combine(source, "Program.cs"), Program);
@@ -151,6 +177,10 @@ public sealed class PackedApplicationTests
             }
         }
     }
+
+    private static Task<string> PackAsync(string folder) => OkAsync(
+        "pack", Path.Combine(Repository.Root, "src", "Clients.slnx"), "--no-build", "-c", Configuration, "-o", folder,
+        $"-p:Version={Version}");
 
     private static string[] Settings(string[] nodes, string self, string data) =>
     [

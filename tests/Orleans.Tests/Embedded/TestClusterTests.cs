@@ -57,6 +57,43 @@ public sealed class TestClusterTests
             .ListAsync(prefix).ToListAsync();
     }
 
+    [Fact]
+    public async Task With_a_replica_in_each_silo_the_store_needs_a_majority_and_a_new_silo_gets_the_old_disk()
+    {
+        var builder = new InProcessTestClusterBuilder(3) { Options = { ConfigureFileLogging = false } };
+        await using var cluster = builder.UseOrleansKvReplicas().ConfigureSilo((_, s) => Application.Add(s)).Build();
+        await cluster.DeployAsync().Soon();
+        var first = cluster.Silos[0].ServiceProvider;
+        var store = first.GetRequiredKeyedService<IKeyValueClient>(OrleansKvEmbedding.ClientName);
+        var folder = cluster.Silos[2].ServiceProvider.GetRequiredService<EmbeddedNode>().DataFolder;
+
+        await cluster.KillSiloAsync(cluster.Silos[2]).Soon();
+        Assert.False(Directory.Exists(folder));
+        await store.SetAsync("k", 1);
+        await cluster.KillSiloAsync(cluster.Silos[1]).Soon();
+        Assert.IsType<ReadResult.Unavailable>(await store.TryGetAsync("k", new() { Deadline = new(0, 0, 1) }));
+
+        await cluster.StartAdditionalSiloAsync().Soon();
+        Assert.Equal(2, await store.IncrementAsync("k"));
+    }
+
+    [Fact]
+    public async Task A_TestCluster_has_a_replica_in_each_initial_silo_and_none_in_a_further_one()
+    {
+        await using var cluster = new TestClusterBuilder(3) { Options = { ConfigureFileLogging = false } }
+            .AddSiloBuilderConfigurator<Application>().UseOrleansKvReplicas().Build();
+        await cluster.DeployAsync().Soon();
+        await Savings(cluster.Client).AddAsync(5);
+        await cluster.RestartSiloAsync(cluster.Silos[0]).Soon();
+        var further = ((InProcessSiloHandle)await cluster.StartAdditionalSiloAsync().Soon()).ServiceProvider;
+
+        Assert.Equal(6, await Savings(further.GetRequiredService<IGrainFactory>()).AddAsync(1));
+        Assert.Equal(
+            [true, true, true, false],
+            cluster.Silos.Cast<InProcessSiloHandle>()
+                .Select(silo => silo.ServiceProvider.GetRequiredService<EmbeddedNode>().HasReplica));
+    }
+
     private static ISavingsGrain Savings(IGrainFactory grains, string key = "ada") =>
         grains.GetGrain<ISavingsGrain>(key);
 

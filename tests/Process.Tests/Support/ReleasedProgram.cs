@@ -1,9 +1,11 @@
 using System.Diagnostics;
+using OrleansKv.Client;
 
 namespace OrleansKv.Processes;
 
 /// <summary>The node, kv and the samples, as they are today or were at a released commit.</summary>
-internal sealed record ReleasedProgram(string Node, string Command, string HttpSample, string OrleansSample)
+/// <param name="HttpSample">Null for today's client, which runs in this process.</param>
+internal sealed record ReleasedProgram(string Node, string Command, string? HttpSample, string OrleansSample)
 {
     /// <summary>The commits of 0.1 to 0.6. docs/storage.md has the same list.</summary>
     public const string
@@ -15,8 +17,7 @@ internal sealed record ReleasedProgram(string Node, string Command, string HttpS
     private static readonly string[] Projects = ["src/Silo", "src/Cli", "samples/HttpClient", "samples/OrleansClient"];
 
     public static ReleasedProgram Today { get; } = new(
-        Repository.Node, Repository.Command, Repository.Sample("HttpClient", "OrleansKv.HttpSample.dll"),
-        Repository.Sample("OrleansClient", "OrleansKv.OrleansClient.dll"));
+        Repository.Node, Repository.Command, null, Repository.Sample("OrleansClient", "OrleansKv.OrleansClient.dll"));
 
     public static string SourcesOf(string commit) => Path.Combine(Repository.Root, "obj", "released", commit);
 
@@ -40,10 +41,26 @@ internal sealed record ReleasedProgram(string Node, string Command, string HttpS
     public async Task<string> KvAsync(string home, string words, string input = "") =>
         Succeeded(await TryKvAsync(home, words, input));
 
-    /// <summary>Typed calls, a condition, a counter, and a cache entry with a time to live.</summary>
-    public async Task TourAsync(IEnumerable<string> addresses) => Assert.EndsWith(
-        "cached: ada\nremoved: (none)", Succeeded(await ProgramRun.DotnetAsync(HttpSample, addresses)),
-        StringComparison.Ordinal);
+    /// <summary>Typed calls, a condition, a counter, and a time to live.</summary>
+    public async Task TourAsync(IEnumerable<string> addresses)
+    {
+        if (HttpSample is not null)
+        {
+            var printed = Succeeded(await ProgramRun.DotnetAsync(HttpSample, addresses));
+            Assert.EndsWith("cached: ada\nremoved: (none)", printed, StringComparison.Ordinal);
+            return;
+        }
+        var (options, key) = (new OrleansKvHttpOptions(), $"tour/{Guid.NewGuid():N}");
+        foreach (var node in addresses) options.Nodes.Add(node);
+        using var store = new HttpKeyValueClient(options);
+        var revision = await store.SetAsync(key, 1);
+        await store.UpdateAsync<int>(key, number => number + 1);
+        await Assert.ThrowsAsync<ConditionFailedException>(() => store.SetAsync(key, 0, ifRevision: revision));
+        Assert.Equal(3, await store.IncrementAsync(key));
+        await store.TouchAsync(key, TimeSpan.FromHours(1));
+        Assert.NotNull((await store.FindAsync<int>(key))?.ExpiresAt);
+        Assert.True(await store.DeleteAsync(key));
+    }
 
     /// <summary>A command through an Orleans client, which finds the gateways in the membership file.</summary>
     public async Task<string> OverOrleansAsync(string home, string words) => Succeeded(await ProgramRun.DotnetAsync(

@@ -76,12 +76,13 @@ function card(name) {
   const problem = el('p', { class: 'problem', hidden: true });
   const replace = el('button', { hidden: true, onclick: () => replaceDisk(name) }, `Fill the new disk of ${name} …`);
   const where = el('small');
+  const silo = el('small', { class: 'silo', title: 'As the membership of Orleans shows it' });
   const element = el('article', { 'data-node': name, 'aria-label': `Node ${name}` },
     el('header', {}, el('h2', {}, name), state),
     where,
     el('div', { class: 'owned', title: 'The share of all possible keys that this node owns' }, owned, share),
     el('dl', {}, FIGURES.map(([label, , title], i) => el('div', { title }, el('dt', {}, label), values[i]))),
-    more, problem, replace);
+    silo, more, problem, replace);
   return { element, update };
 
   function update(node, { self, cluster }) {
@@ -92,6 +93,7 @@ function card(name) {
       state.replaceChildren(icon(shape), word);
     }
     setText(where, `${node.http ?? ''}${node.name === self ? ' · serves this page' : ''}`);
+    setText(silo, node.silo);
     owned.value = node.share ?? 0;
     setText(share, owns(node));
     FIGURES.forEach(([, read], i) => setText(values[i], read(node)));

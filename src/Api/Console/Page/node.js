@@ -36,6 +36,7 @@ export function nodeOf(seen, report, rate, previous, cluster) {
   return {
     name: seen.node,
     http: seen.http,
+    silo: siloOf(seen, report),
     state: standingOf(seen, report, cluster) ?? stateOf(seen, report, others, lag, previous, cluster),
     problem: report?.problem ?? damage(report?.scrub?.lastProblem) ?? ignored(report?.fileProblem)
       ?? unsaved(report?.backup?.schedule?.problem),
@@ -52,6 +53,13 @@ export function nodeOf(seen, report, rate, previous, cluster) {
     memory: report?.process?.memoryBytes ?? null,
     uptime: report?.process?.uptimeSeconds ?? null,
   };
+}
+
+/** While the silo of the node that serves the page is down, each node speaks for its own. */
+function siloOf(seen, report) {
+  const member = seen.membership ?? report?.nodes.find(node => node.node === seen.node)?.membership;
+  if (member) return `Silo ${member.silo} · ${member.status} · gateway ${member.gateway}`;
+  return report && report.silo !== 'none' ? `Its silo is ${report.silo}` : '';
 }
 
 const damage = problem => problem ? `Its disk could not be verified: ${problem}` : null;

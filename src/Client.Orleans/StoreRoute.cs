@@ -1,0 +1,38 @@
+using Orleans.Runtime;
+using OrleansKv.Grains;
+
+namespace OrleansKv.Client;
+
+/// <summary>
+/// The key of the store grain that a client calls; every key serves the same store. Orleans keeps the calls of a grain
+/// at one gateway, even if that node has lost its majority, and gives each new grain the next gateway.
+/// </summary>
+internal sealed class StoreRoute(TimeProvider time)
+{
+    /// <summary>Orleans remembers the gateways of this many grains, and a node has an activation for each.</summary>
+    private const int Keys = 8192;
+
+    /// <summary>A short outage must not use up the keys: all would lead to the one remaining gateway.</summary>
+    private static readonly TimeSpan ShortestStay = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private volatile int _key;
+    private long _since;
+
+    public int Key => _key;
+
+    /// <summary>It needs no list of grains from the cluster, which is empty while the last silo stops.</summary>
+    public static IStoreGrain GrainOf(IGrainFactory grains, int key) =>
+        grains.GetGrain<IStoreGrain>(GrainId.Create(StoreGrainTypes.Store, GrainIdKeyExtensions.CreateIntegerKey(key)));
+
+    /// <summary>An attempt with this key has failed. Attempts that fail together move on only once.</summary>
+    public void Leave(int key)
+    {
+        lock (_gate)
+        {
+            if (key != _key || time.GetElapsedTime(_since) < ShortestStay) return;
+            _key = (key + 1) % Keys;
+            _since = time.GetTimestamp();
+        }
+    }
+}

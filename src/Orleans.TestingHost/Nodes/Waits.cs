@@ -1,0 +1,32 @@
+namespace OrleansKv.TestingHost.Nodes;
+
+/// <summary>Waits that say what they have waited for when they run out of time.</summary>
+internal static class Waits
+{
+#pragma warning disable RS0030 // real sockets and disks
+    public static readonly TimeProvider Time = TimeProvider.System;
+#pragma warning restore RS0030
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
+    /// <param name="missing">Completes "waited for ..."; null once nothing is missing.</param>
+    public static async Task UntilAsync(Func<string?> missing)
+    {
+        var start = Time.GetTimestamp();
+        while (missing() is { } what)
+        {
+            if (Time.GetElapsedTime(start) > Patience) throw Timeout(what);
+            await Task.Delay(Pause, Time);
+        }
+    }
+
+    /// <param name="what">Completes "waited for ...".</param>
+    public static async Task ForAsync(string what, Task task)
+    {
+        await task.WaitAsync(Patience, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (task.IsCompleted ? task : throw Timeout(what));
+    }
+
+    private static TimeoutException Timeout(string what) => new($"The test cluster has waited a minute for {what}.");
+}
