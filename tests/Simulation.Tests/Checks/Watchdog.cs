@@ -20,10 +20,13 @@ internal sealed class Watchdog : IDisposable
     /// <param name="end">Gets the message once no step has begun for the time of the patience.</param>
     public Watchdog(int seed, Func<long> steps, TimeSpan patience, Action<string> end)
     {
-        var seen = -1L;
+        var (seen, lookedAt) = (-1L, 0L);
         _timer = new(
             _ =>
             {
+                // After the process was suspended, the timer fires twice in a row.
+                var time = Environment.TickCount64;
+                if (time - Interlocked.Exchange(ref lookedAt, time) < patience.TotalMilliseconds / 2) return;
                 if (steps() is var now && Interlocked.Exchange(ref seen, now) == now)
                     end($"A step of the simulation never returns.\nrepeat: ./test.sh --seed {seed}");
             },
