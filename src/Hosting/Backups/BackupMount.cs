@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Hosting.Backups;
 
@@ -7,35 +8,56 @@ namespace OrleansKv.Hosting.Backups;
 /// the node notes in its data folder where the backup folder was mounted.
 /// </summary>
 /// <param name="table">The file that lists what should be mounted.</param>
-internal sealed class BackupMount(string folder, string dataFolder, string table = "/etc/fstab")
+/// <param name="mounted">The file that lists what is mounted.</param>
+internal sealed class BackupMount(
+    string folder, string dataFolder, string table = "/etc/fstab", string mounted = "/proc/self/mountinfo")
 {
     private readonly string _note = Path.Combine(dataFolder, "backup-mount");
+    private bool _hasWrittenNote;
 
     /// <summary>Creates the folder, but only the last part of its path, and only before its first use.</summary>
-    /// <exception cref="IOException">The folder is missing, or not on its disk.</exception>
+    /// <exception cref="IOException">The folder is missing, not on its disk, or in the data folder.</exception>
     public void Check()
     {
-        var noted = File.Exists(_note) && File.ReadAllLines(_note) is [var path, var at] && path == folder ? at : null;
+        var noted = LinesOf(_note) is [var path, var at] && path == folder ? at : null;
         var parent = Path.GetDirectoryName(folder) ?? folder;
         var exists = Directory.Exists(folder);
-        if (!exists && (noted is not null || !Directory.Exists(parent)))
+        if (!exists && (noted is not null || !Directory.Exists(parent) || new FileInfo(folder).LinkTarget is not null))
             throw new IOException($"the folder {folder} does not exist: mount its disk or share, or create it");
         var real = exists ? RealPath(folder) : Path.Combine(RealPath(parent), Path.GetFileName(folder));
-        var mount = Deepest(Directory.GetLogicalDrives(), real) ?? "";
-        if (Deepest([mount, .. Listed()], real) is { } listed && listed != mount)
+        var mounts = new MountTable(LinesOf(mounted));
+        if (IsInDataFolder(real, mounts)) throw new IOException(BackupOptions.InDataFolder(folder));
+        var mount = mounts.PlaceOf(real).MountPoint;
+        if (MountTable.Deepest([mount, .. Listed()], real) is { } listed && listed != mount)
             throw new IOException($"{listed}, which {table} lists, is not mounted");
-        if (noted is not null && Deepest([mount, noted], real) is { } former && former != mount)
+        if (noted is not null && MountTable.Deepest([mount, noted], real) is { } former && former != mount
+            && !(mounts.Has(noted) && HasBackupSinceNote()))
             throw new IOException(
                 $"{noted} is no longer mounted. If {folder} is meant to be on the disk of {mount}, delete {_note}");
         Directory.CreateDirectory(folder);
-        if (noted != mount) DurableFile.WritePrivate(_note, $"{folder}\n{mount}\n");
+        if (noted != mount || !_hasWrittenNote) DurableFile.WritePrivate(_note, $"{folder}\n{mount}\n");
+        _hasWrittenNote = true;
     }
 
-    private static bool IsWithin(string path, string outer) =>
-        path == outer || path.StartsWith(outer.TrimEnd('/') + '/', StringComparison.Ordinal);
+    private static string[] LinesOf(string file) => File.Exists(file) ? File.ReadAllLines(file) : [];
 
-    private static string? Deepest(IEnumerable<string> mounts, string path) =>
-        mounts.Where(mount => IsWithin(path, mount)).MaxBy(mount => mount.Length);
+    /// <summary>
+    /// Follows links and mounts. The check at the node's start does not, because a share that hangs would block it.
+    /// </summary>
+    private bool IsInDataFolder(string real, MountTable mounts)
+    {
+        var data = RealPath(dataFolder);
+        var (backups, store) = (mounts.PlaceOf(real), mounts.PlaceOf(data));
+        return MountTable.IsWithin(real, data)
+            || (backups.Device == store.Device && MountTable.IsWithin(backups.Path, store.Path));
+    }
+
+    /// <summary>
+    /// The note of an older release may name a folder that is only bound onto itself. A later backup in the folder
+    /// shows that it is still the same one. Each process renews the note, so files below a share are older.
+    /// </summary>
+    private bool HasBackupSinceNote() => Directory.EnumerateFiles(folder, "orleanskv-*.backup")
+        .Any(backup => File.GetLastWriteTimeUtc(backup) > File.GetLastWriteTimeUtc(_note));
 
     private static string RealPath(string path)
     {
@@ -46,12 +68,13 @@ internal sealed class BackupMount(string folder, string dataFolder, string table
             : System.Text.Encoding.UTF8.GetString(real, 0, Array.IndexOf(real, (byte)0));
     }
 
-    /// <summary>The mount points in the second column, except the root.</summary>
+    /// <summary>The mount points in the second column, except the root and folders bound onto themselves.</summary>
     private IEnumerable<string> Listed() =>
-        from line in File.Exists(table) ? File.ReadAllLines(table) : []
+        from line in LinesOf(table)
         let fields = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)
-        where fields is [[not '#', ..], ['/', _, ..], ..]
-        select fields[1].Replace("\\040", " ", StringComparison.Ordinal).TrimEnd('/');
+        where fields is [[not '#', ..], ['/', _, ..], ..] && fields[0].TrimEnd('/') != fields[1].TrimEnd('/')
+        let point = Path.GetFullPath(MountTable.Unescape(fields[1])).TrimEnd('/')
+        select MountTable.IsWithin(folder, point) ? RealPath(point) : point; // any other share may hang
 
     [DllImport("libc", EntryPoint = "realpath", BestFitMapping = false, ThrowOnUnmappableChar = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -51,8 +51,11 @@ public sealed partial record BackupOptions(
     internal string? ProblemBeside(string dataFolder) =>
         Folder is { Length: > 0 } && Path.GetRelativePath(dataFolder, Folder) is var path && !Path.IsPathRooted(path)
         && path.Split(Path.DirectorySeparatorChar)[0] != ".."
-            ? $"the backup folder {Folder} is in the data folder: choose another, preferably on another disk"
+            ? InDataFolder(Folder)
             : null;
+
+    internal static string InDataFolder(string folder) =>
+        $"the backup folder {folder} is in the data folder: choose another, preferably on another disk";
 
     /// <summary>$HOME, ${HOME}, $(HOME) or %APPDATA% at the beginning of a name.</summary>
     [GeneratedRegex(@"(^|[/\\])(\$[A-Za-z{(]|%\w+%)")]
