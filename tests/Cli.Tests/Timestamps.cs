@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using OrleansKv.Cli.Bulk;
+using OrleansKv.Cli.Store;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -17,6 +17,7 @@ public class Timestamps
     [InlineData("2030-01-31T12:00:00,000Z")]
     [InlineData("2030-01-31T12:00:00+0000")]
     [InlineData("2030-01-31T12:00:00+00")]
+    [InlineData("2030-01-31T13:00+1:00")]
     [InlineData("2030-01-31T17:30:00+0530")]
     [InlineData("2030-01-31 07:00:00-05")]
     [InlineData("2030-01-31 13:00:00 +0100")]
@@ -24,7 +25,23 @@ public class Timestamps
     [InlineData("2030-01-31 13:00:00 +0100 CET")]
     [InlineData("2030-01-31T13:00+01:00[Europe/Paris]")]
     public void A_time_may_be_written_as_programs_write_it(string text) => Assert.Equal(
-        DateTimeOffset.Parse("2030-01-31T12:00:00Z", CultureInfo.InvariantCulture), Timestamp.Parse(text));
+        DateTimeOffset.Parse("2030-01-31T12:00:00Z", CultureInfo.InvariantCulture),
+        TimeArguments.ParseTime(text, now: default));
+
+    [Fact]
+    public void Any_time_is_read_back_and_a_damaged_one_never_throws()
+    {
+        var random = new Random(1);
+        for (var round = 0; round < 2000; round++)
+        {
+            var time = DateTimeOffset.UnixEpoch.AddTicks(random.NextInt64(1L << 60))
+                .ToOffset(TimeSpan.FromMinutes(random.Next(-840, 841)));
+            var text = $"{time:O}".ToCharArray();
+            Assert.Equal(time, Timestamp.Parse(new(text)));
+            text[random.Next(text.Length)] = "x\u0663\uFF11"[random.Next(3)];
+            Assert.Null(Timestamp.Parse(new(text)));
+        }
+    }
 
     [Theory]
     [InlineData("2030-01-31T12:00:00")]

@@ -41,12 +41,16 @@ internal static class Ttl
         if (expiresAt.Problem is { } problem) return problem;
         if (expiresAt.Value is not { } text) return 0;
         if (ttl is not null) return Problems.BadRequest("Give \"ttl\" or \"expiresAt\", not both.");
-        return DateTime.TryParseExact(
-            text, ["yyyy-MM-ddTHH:mm:ssZ", "yyyy-MM-ddTHH:mm:ss.FFFFFFFZ"], CultureInfo.InvariantCulture,
-            DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal, out var at) && at > DateTime.UnixEpoch
-            ? new DateTimeOffset(at).ToUnixTimeMilliseconds()
-            : Problems.BadRequest("\"expiresAt\" must be a time in UTC, such as \"2030-01-31T12:00:00Z\".");
+        return (Timestamp.Parse(text) ?? Timestamp.Parse(WithPlus(text)))?.ToUnixTimeMilliseconds() is > 0 and var at
+            ? at
+            : Problems.BadRequest(
+                "\"expiresAt\" must be a time after 1970 with a zone, such as \"2030-01-31T12:00:00Z\" or "
+                + "\"2030-01-31T13:00:00+01:00\".");
     }
+
+    /// <summary>In a query, the plus sign of an offset arrives as a space unless it was escaped.</summary>
+    private static string WithPlus(string time) =>
+        time.LastIndexOf(' ') is >= 0 and var at ? $"{time[..at]}+{time[(at + 1)..]}" : time;
 
     public static Parsed<long> OfSeconds(double seconds) =>
         seconds > 0 && seconds <= ApiLimits.TtlSeconds

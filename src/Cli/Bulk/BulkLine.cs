@@ -1,8 +1,6 @@
-using System.Globalization;
 using System.Net.Http.Headers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using OrleansKv.Cli.Store;
 
@@ -213,42 +211,4 @@ internal static class BulkLine
         !members.TryGetValue(name, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.String ? value.GetString()
         : throw new FormatException($"\"{name}\" is not a string");
-}
-
-/// <summary>A time with a zone as programs write it: RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go, Java.</summary>
-internal static partial class Timestamp
-{
-    private const int FractionDigits = 7;
-
-    /// <returns>Null if the text is not a time, or has no zone.</returns>
-    public static DateTimeOffset? Parse(string text)
-    {
-        if (LastDay().IsMatch(text)) return DateTimeOffset.MaxValue;
-        var match = Pattern().Match(text);
-        if (!match.Success
-            || !DateTime.TryParseExact(
-                $"{match.Groups["date"].Value} {match.Groups["time"].Value}",
-                ["yyyy-MM-dd HH:mm:ss", "yyyy-MM-dd HH:mm"], CultureInfo.InvariantCulture, DateTimeStyles.None,
-                out var local)) return null;
-        var offset = new TimeSpan(Number(match, "hours"), Number(match, "minutes"), 0);
-        var fraction = match.Groups["fraction"].Value.PadRight(FractionDigits, '0')[..FractionDigits];
-        var ticks = local.Ticks + long.Parse(fraction, CultureInfo.InvariantCulture)
-            - (match.Groups["sign"].Value == "-" ? -offset.Ticks : offset.Ticks);
-        // In the last hours of the year 9999, another zone may already have the next year.
-        return new(Math.Clamp(ticks, DateTimeOffset.MinValue.Ticks, DateTimeOffset.MaxValue.Ticks), TimeSpan.Zero);
-    }
-
-    private static int Number(Match match, string group) =>
-        match.Groups[group] is { Success: true } found ? int.Parse(found.Value, CultureInfo.InvariantCulture) : 0;
-
-    [GeneratedRegex(
-        @"^(?<date>\d{4}-\d\d-\d\d)[Tt ](?<time>\d\d:\d\d(:\d\d)?)([.,](?<fraction>\d+))?"
-        + @" ?([Zz]|UTC|GMT|(?<sign>[+-])(?<hours>[01]\d|2[0-3])(:?(?<minutes>[0-5]\d))?)"
-        + @"( [A-Z]{3,5}|\[[\w/+-]+\])?$", // the name of the zone, after its offset
-        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
-    private static partial Regex Pattern();
-
-    /// <summary>It stands for "never" in databases and in .NET, so it needs no zone.</summary>
-    [GeneratedRegex(@"^9999-12-31([Tt ][\d:.]+)?$", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
-    private static partial Regex LastDay();
 }

@@ -9,9 +9,6 @@ internal static class TimeArguments
 
     private static readonly (char Unit, long Seconds)[] Units = [('d', 86_400), ('h', 3600), ('m', 60), ('s', 1)];
 
-    private static readonly string[] Formats =
-        ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mmzzz"];
-
     /// <exception cref="CliException">The text is not an age.</exception>
     public static TimeSpan ParseAge(string text) => AgeIn(text) ?? throw CliException.Usage(
         $"'{Print.Visible(text)}' is not an age: use a whole number with the unit s, m, h or d, such as 30d, above 0 "
@@ -22,10 +19,8 @@ internal static class TimeArguments
     public static DateTimeOffset ParseTime(string text, DateTimeOffset now)
     {
         if (AgeIn(text) is { } age) return now - age;
-        var zoned = text.Replace(' ', 'T').Replace("Z", "+00:00", StringComparison.Ordinal);
-        return DateTimeOffset.TryParseExact(zoned, Formats, CultureInfo.InvariantCulture, default, out var time)
-            ? time
-            : throw CliException.Usage(
+        return Timestamp.Parse(text)
+            ?? throw CliException.Usage(
                 $"'{Print.Visible(text)}' is not a time with a zone. Write 2030-01-31T12:00:00Z as 'kv history' does, "
                 + "or 2030-01-31T13:00+01:00, or 15m for fifteen minutes ago.");
     }
