@@ -37,9 +37,12 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
     private async ValueTask<Parsed<ApiRequest>> AdmitAsync(HttpContext context)
     {
         var (arrived, target) = (engine.Time.GetTimestamp(), TargetOf(context));
-        if (target.Problem is { } noTarget) return noTarget;
+        if (target.Problem is { } noTarget) return ProblemOfOrigin(context.Request) ?? noTarget;
         var (application, path, query) = target.Value;
         var route = routes.Find(context.Request.Method, path, query, application is not null);
+        if (IgnoredParameters.Of(route, context.Request.Method, query) is { } ignored)
+            context.Response.Headers[IgnoredParameters.Header] = ignored;
+        if (ProblemOfOrigin(context.Request) is { } foreign) return foreign;
         if (!route.IsMonitoring) engine.Admission.CountServed();
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
@@ -63,17 +66,19 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             caller, (log, holder) => Log.Requested(log, holder, address, method, target), route.ComesInRuns);
     }
 
+    private Problem? ProblemOfOrigin(HttpRequest request)
+    {
+        var host = request.Headers.Host.ToString();
+        if (!hosts.Contains(host)) return Problems.WrongHost(new HostString(host).Host);
+        return request.Method is "PUT" or "DELETE" or "POST" ? CrossSite.ProblemOf(request.Headers, hosts) : null;
+    }
+
     /// <summary>
     /// From the raw target. The application is in the path, which a node of an older version refuses; it would ignore a
     /// header or a query parameter, and use the ordinary keys.
     /// </summary>
-    private Parsed<(string? Application, string Path, QueryText Query)> TargetOf(HttpContext context)
+    private static Parsed<(string? Application, string Path, QueryText Query)> TargetOf(HttpContext context)
     {
-        var request = context.Request;
-        var host = request.Headers.Host.ToString();
-        if (!hosts.Contains(host)) return Problems.WrongHost(new HostString(host).Host);
-        if (request.Method is "PUT" or "DELETE" or "POST" && CrossSite.ProblemOf(request.Headers, hosts) is { } foreign)
-            return foreign;
         var raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         if (!RequestTarget.TryParse(raw, out var target))
             return Problems.BadRequest("The request target must be a path such as /my-key.");
@@ -100,7 +105,9 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             context.Abort();
             return default;
         }
+        var ignored = context.Response.Headers[IgnoredParameters.Header];
         context.Response.Clear();
+        context.Response.Headers[IgnoredParameters.Header] = ignored;
         return error is BadHttpRequestException broken
             ? Problems.Broken(broken).WriteAsync(context)
             : Problems.Internal(context.TraceIdentifier).WriteAsync(context);

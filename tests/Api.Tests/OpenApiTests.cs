@@ -195,7 +195,7 @@ public sealed class OpenApiTests : ApiTest
     private async Task ProvokeTokensAsync()
     {
         var settings = new MemorySystem();
-        settings.Add(("admin", Role.Admin, []));
+        settings.Add(("admin", Role.Admin, []), ("narrow", Role.Read, ["other/"]));
         await using var node = await Node.StartAsync(_script, View, Clock, system: settings);
         var token = ("Authorization", "Bearer admin");
         var body = $$"""{"name":"web","hash":"{{MemorySystem.HashOf("web")}}","role":"read"}""";
@@ -206,6 +206,7 @@ public sealed class OpenApiTests : ApiTest
         foreach (var words in Contract.Operations.Select(operation => operation.Replace("{key}", "k").Split(' ')))
         {
             await node.SendAsync(words[0], words[1]);
+            await node.SendAsync(words[0], words[1], null, ("Authorization", "Bearer narrow"));
             (await node.SendAsync(words[0], words[1], null, ("Host", "other.example"))).Is(421);
         }
         await CreateAsync();

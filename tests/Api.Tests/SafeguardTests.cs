@@ -52,6 +52,13 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("POST", "/k?op=increment&expiresAt=2100-01-01T00:00:00Z", "expiresAt")]
     [InlineData("POST", "/k?op=increment&BY=5", "BY")]
     [InlineData("POST", "/_/batch?ifMatch=7", "ifMatch")]
+    [InlineData("PUT", "/k?expiration_ttl=60", "expiration_ttl")]
+    [InlineData("PUT", "/k?nx", "nx")]
+    [InlineData("PUT", "/k?overwrite=false", "overwrite")]
+    [InlineData("DELETE", "/k?version=0", "version")]
+    [InlineData("POST", "/k?op=increment&EX=5", "EX")]
+    [InlineData("POST", "/_/push?prefix=q/&ttl-seconds=5", "ttl-seconds")]
+    [InlineData("POST", "/_/batch?expires_in=5", "expires_in")]
     public async Task One_that_would_be_ignored_is_refused_by_its_name(string method, string target, string name)
     {
         await PutAsync("/k", "1");
@@ -69,6 +76,8 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("GET", "/k?rev=0&recursive=false", 200)]
     [InlineData("DELETE", "/k?TTL=5", 204)]
     [InlineData("GET", "/k?cas=7&TTL=5&ifMatch=7", 200)]
+    [InlineData("PUT", "/k?nx=false&overwrite=true&expiry=0&export", 200)]
+    [InlineData("DELETE", "/k?expiresAt=1&ex=5", 204)]
     public async Task A_condition_that_holds_and_any_other_parameter_are_harmless(
         string method, string target, int status)
     {
@@ -102,6 +111,59 @@ public sealed class SafeguardTests : ApiTest
         (await PutAsync("/k?TTL=60", "1")).Is(201);
         Assert.NotNull((await GetAsync("/k")).Json.GetProperty("expiresAt").GetString());
         (await PutAsync("/k?TTL=60&ttl=5", "1")).Is(400);
+    }
+
+    [Fact]
+    public async Task A_time_of_expiry_may_have_any_zone()
+    {
+        string[] times =
+            ["T12:00:00%2B00:00", "T12:00:00+00:00", "+13:00:00.000000001+01:00", "T07:00-05", "%2012:00:00%20UTC"];
+        foreach (var (index, time) in times.Index())
+        {
+            (await PutAsync($"/{index}?expiresAt=2100-01-01{time}", "1")).Is(201);
+            Assert.Equal(
+                new DateTimeOffset(2100, 1, 1, 12, 0, 0, default),
+                (await GetAsync($"/{index}")).Json.GetProperty("expiresAt").GetDateTimeOffset());
+        }
+        (await PutAsync("/k?expiresAt=2100-01-01+12:00", "1")).Is(400);
+        (await PutAsync("/k?expiresAt=1970-01-01T00:00:00.0001Z", "1")).Is(400); // 0 would mean never
+    }
+
+    [Fact]
+    public async Task An_answer_names_the_parameters_that_had_no_effect()
+    {
+        (string Method, string Target, string? Ignored)[] requests =
+        [
+            ("PUT", "/k?TTL=5&ifNoneMatch=*&idempotencyKey=a", null),
+            ("PUT", "/k?keep=5&by=1&name=x&keep=6", "keep, by, name"),
+            ("PUT", "/k?ttl=soon&raw", "raw"),
+            ("GET", "/k?version=1&raw&ttl=5", "version, ttl"),
+            ("GET", "/absent?a%0D%0A%2C%C3%A9=1&&=", "a%0D%0A%2C%C3%A9"),
+            ("GET", "/k?a&" + new string('b', 2000), "a, ..."),
+            ("GET", "/_/apps/shop/_/keys?Prefix=a", "Prefix"),
+            ("POST", "/k?op=touch&ttl=5&by=2", "by"),
+            ("DELETE", "/k?ttl=5", "ttl"),
+        ];
+        foreach (var (method, target, ignored) in requests)
+            Assert.Equal(ignored, (await SendAsync(method, target)).Header("Ignored-Parameters"));
+    }
+
+    [Fact]
+    public async Task Every_operation_reads_its_documented_parameters_and_names_or_refuses_another()
+    {
+        var document = (await GetAsync("/_/openapi.json")).Json;
+        foreach (var words in Contract.Operations.Select(operation => operation.Split(' ')))
+        {
+            var operation = document.GetProperty("paths").GetProperty(words[1])
+                .GetProperty(words[0].ToLowerInvariant());
+            var names = (operation.TryGetProperty("parameters", out var all) ? all.EnumerateArray().ToArray() : [])
+                .Select(parameter => Schema.Resolve(document, parameter))
+                .Where(parameter => $"{parameter.GetProperty("in")}" == "query")
+                .Select(parameter => $"&{parameter.GetProperty("name")}=1");
+            var answer = await SendAsync(words[0], $"{words[1].Replace("{key}", "k")}?other{string.Concat(names)}");
+            var ignored = answer.Header("Ignored-Parameters");
+            Assert.True(ignored == "other" || (ignored, answer.Status) is (null, 400), $"{words[1]}: {ignored}");
+        }
     }
 
     private Task<Answer> SendAsync(string method, string target) =>

@@ -6,6 +6,8 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>Scripts for the prompt, as people write and save them. docs/cli.md, Scripts.</summary>
 public class Scripts
 {
+    private const string Removed = "Warning: Line 1: The quotes inside word 3 are removed, which leaves ";
+
     [Theory]
     [InlineData("#!/usr/bin/env kv\n  # it's \\a \"comment {\nSET k v", "v")]
     [InlineData("SET k v # it's a comment", "v")]
@@ -19,6 +21,8 @@ public class Scripts
     [InlineData("SET k \"a\\tb\"", "a\tb")]
     [InlineData(@"SET k 'CORP\rita'", @"CORP\rita")]
     [InlineData(@"SET k C:\\temp\ 2", @"C:\temp 2")]
+    [InlineData("SET k \"['a','b']\"", "['a','b']")]
+    [InlineData(@"SET k it\'s", "it's")]
     public async Task A_comment_is_skipped_and_an_argument_is_not(string script, string value) =>
         Assert.Equal((0, value, ""), await RunAsync(Encoding.UTF8.GetBytes(script)));
 
@@ -28,6 +32,10 @@ public class Scripts
     [InlineData("# x\nSET k [1,\n2]\nSET k CORP\\rita", 0, "CORP\rita", @"Warning: Line 4: \r in word 3")]
     [InlineData(@"SET k CORP\u0041b", 0, "CORPAb", @"Warning: Line 1: \u0041 in word 3")]
     [InlineData(@"SET k \\server # a share", 0, @"\server", @"Warning: Line 1: \\ in word 3")]
+    [InlineData("SET k ['a','b']", 0, "[a,b]", Removed + "[a,b] (")]
+    [InlineData("SET k a=\"b c\"", 0, "a=b c", Removed + "a=b c (")]
+    [InlineData("SET k 'it''s' # SQL", 0, "its", Removed + "its (")]
+    [InlineData("MSET k \"a\"b", 0, "ab", Removed + "ab (")]
     public async Task What_is_probably_not_meant_is_reported(string script, int code, string value, string said)
     {
         var run = await RunAsync(Encoding.UTF8.GetBytes(script));

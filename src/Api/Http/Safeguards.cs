@@ -7,22 +7,45 @@ namespace OrleansKv.Api.Http;
 /// </summary>
 internal static class Safeguards
 {
-    /// <summary>The conditions of Consul and of etcd's version 2, and what does the same here.</summary>
-    private static readonly (string Name, string Instead)[] Foreign =
+    private const string IfAbsent = "?ifNoneMatch=* to change the key only if it is absent";
+
+    /// <summary>What other stores call a condition, a version or an expiry, and what does the same here.</summary>
+    private static readonly Habit[] Foreign =
     [
-        ("cas", "?ifMatch=<revision>, or ?ifNoneMatch=* to create the key"),
-        ("prevIndex", "?ifMatch=<revision>"),
-        ("prevExist", "?ifMatch=* if the key must exist, or ?ifNoneMatch=* if it must not"),
-        ("prevValue", "?ifMatch=value:<text>"),
-        ("acquire", "?ifNoneMatch=*&ttl=<seconds> to take a lock"),
-        ("release", "DELETE with ?ifMatch=<revision> to release a lock"),
+        new("?ifMatch=<revision>, or ?ifNoneMatch=* to create the key",
+        [
+            "cas", "casUnique", "prevIndex", "modifyIndex", "version", "ver", "versionId", "versionstamp", "ifVersion",
+            "prevVersion", "expectedVersion", "resourceVersion", "ifRevision", "ifRev", "prevRevision", "modRevision",
+            "expectedRevision", "etag", "ifEtag", "generation", "ifGenerationMatch", "ifSeqNo", "ifUnmodifiedSince",
+            "if", "onlyIf", "unless", "condition", "conditionExpression", "precondition", "ifNotMatch",
+        ]),
+        new("?ifMatch=* if the key must exist, or ?ifNoneMatch=* if it must not",
+            ["prevExist", "prevExists", "exists"]),
+        new("?ifMatch=value:<text>",
+            ["prevValue", "oldValue", "ifValue", "ifEq", "ifEquals", "expect", "expected", "expectedValue", "compare"]),
+        new(IfAbsent,
+        [
+            "nx", "setNx", "ifAbsent", "ifMissing", "ifNotExists", "ifNotExist", "notExists", "onlyIfAbsent",
+            "onlyIfNew", "putIfAbsent", "createOnly", "mustNotExist", "noOverwrite", "noClobber",
+        ], "ifNoneMatch", IsOff),
+        new(IfAbsent, ["overwrite", "allowOverwrite", "replace"], "ifNoneMatch", IsOn),
+        new("?ifMatch=* to change the key only if it exists",
+            ["xx", "ifExists", "ifExist", "ifPresent", "onlyIfExists", "mustExist", "updateOnly"], IsHarmless: IsOff),
+        new("?ifNoneMatch=*&ttl=<seconds> to take a lock", ["acquire"]),
+        new("DELETE with ?ifMatch=<revision> to release a lock", ["release"]),
+        new("?ttl=<seconds>",
+        [
+            "expir*", "pexpir*", "ex", "px", "exAt", "pxAt", "exp", "expTime", "setEx", "keepTtl", "cacheTtl", "pttl",
+            "ttlSec*", "ttlMs", "ttlMi*", "ttlHours", "ttlDays", "ttlIn*", "timeToLive*", "maxAge", "lifetime",
+            "lifespan", "lease", "leaseId", "validFor", "validUntil", "deleteAfter", "deleteAt",
+        ], "ttl", IsOff),
     ];
 
     /// <summary>The parameters of this store, and what an operation must take for them to matter.</summary>
     private static readonly (string Name, Takes Argument)[] Own =
     [
         ("ifMatch", Takes.Nothing), ("ifNoneMatch", Takes.Nothing), ("idempotencyKey", Takes.Nothing),
-        ("ttl", Takes.Ttl), ("expiresAt", Takes.Ttl), ("by", Takes.By),
+        ("ttl", Takes.Ttl), ("expiresAt", Takes.ExpiresAt), ("by", Takes.By),
     ];
 
     /// <summary>How Consul and etcd ask for more than one key.</summary>
@@ -52,7 +75,7 @@ internal static class Safeguards
     public static Problem? ProblemOf(QueryText query, OperationInfo? operation)
     {
         foreach (var pair in query.Pairs)
-            if (Advice(pair.DecodeName().Span, operation) is { } advice)
+            if (Advice(pair.DecodeName().Span, pair.EncodedValue.Span, operation) is { } advice)
                 return Problems.BadRequest(
                     $"The query parameter '{Quoted.Short(pair.DecodeName().ToString())}' would be ignored, so nothing "
                     + $"was changed: {advice}.");
@@ -61,6 +84,18 @@ internal static class Safeguards
 
     /// <summary>Whether the value of a parameter asks for what happens anyway.</summary>
     public static bool IsOff(ReadOnlySpan<char> value) => value is "false" or "False" or "0";
+
+    /// <summary>Whether a change reads this parameter.</summary>
+    /// <param name="operation">Null: any operation.</param>
+    public static bool IsHonored(ReadOnlySpan<char> given, OperationInfo? operation)
+    {
+        foreach (var (name, argument) in Own)
+            if (given.Equals(name, name == "ttl" ? Ttl.Spelling : StringComparison.Ordinal))
+                return argument == Takes.Nothing || operation?.Has(argument) != false;
+        return false;
+    }
+
+    private static bool IsOn(ReadOnlySpan<char> value) => value is "" or "true" or "True" or "1";
 
     private static Problem? Unsupported(QueryText query, string[] names, string why, string? known = null)
     {
@@ -73,32 +108,49 @@ internal static class Safeguards
         return null;
     }
 
-    private static string? Advice(ReadOnlySpan<char> given, OperationInfo? operation)
+    private static string? Advice(ReadOnlySpan<char> given, ReadOnlySpan<char> value, OperationInfo? operation)
     {
-        foreach (var (name, instead) in Foreign)
-            if (IsLike(given, name))
-                return operation is null ? "give each operation its own \"ifMatch\"" : $"use {instead}";
-        foreach (var (name, argument) in Own)
+        if (given is "name" or "op") return null; // saves the search for most requests
+        foreach (var (name, _) in Own)
         {
             if (!IsLike(given, name)) continue;
             if (operation is null) return $"give each operation its own \"{name}\"";
-            if (argument != Takes.Nothing && !operation.Has(argument)) return null;
-            if (name == "expiresAt" && !operation.Has(Takes.ExpiresAt)) return "use ?ttl=<seconds>";
-            return given.Equals(name, name == "ttl" ? Ttl.Spelling : StringComparison.Ordinal)
-                ? null
-                : $"write '{name}'";
+            if (IsHonored(name, operation)) return IsHonored(given, operation) ? null : $"write '{name}'";
+        }
+        foreach (var habit in Foreign)
+        {
+            if (!habit.Has(given) || habit.IsHarmless?.Invoke(value) == true) continue;
+            if (operation is null) return $"give each operation its own \"{habit.Member}\"";
+            if (IsHonored(habit.Member, operation)) return $"use {habit.Instead}";
         }
         return null;
     }
 
     /// <summary>Whether the given text is the name, ignoring case, hyphens and underscores.</summary>
+    /// <param name="name">A * at its end stands for any rest.</param>
     private static bool IsLike(ReadOnlySpan<char> given, string name)
     {
+        var stem = name.AsSpan().TrimEnd('*');
         var matched = 0;
         foreach (var c in given)
-            if (c is not ('-' or '_')
-                && (matched == name.Length || char.ToLowerInvariant(c) != char.ToLowerInvariant(name[matched++])))
-                return false;
-        return matched == name.Length;
+        {
+            if (c is '-' or '_') continue;
+            if (matched == stem.Length) return stem.Length < name.Length;
+            if (char.ToLowerInvariant(c) != char.ToLowerInvariant(stem[matched++])) return false;
+        }
+        return matched == stem.Length;
+    }
+
+    /// <param name="Member">The parameter of this store. A change that ignores it may ignore these words too.</param>
+    /// <param name="IsHarmless">Whether a value asks for what happens anyway, as in nx=false.</param>
+    private sealed record Habit(
+        string Instead, string[] Words, string Member = "ifMatch", Func<ReadOnlySpan<char>, bool>? IsHarmless = null)
+    {
+        public bool Has(ReadOnlySpan<char> given)
+        {
+            foreach (var word in Words)
+                if (IsLike(given, word)) return true;
+            return false;
+        }
     }
 }

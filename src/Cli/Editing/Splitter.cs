@@ -12,6 +12,9 @@ internal readonly record struct Token(string Text, int Begin, int End, bool IsPl
     /// <summary>The first escape outside quotes that may be meant literally, as in CORP\rita; null if none.</summary>
     public string? BareEscape { get; init; }
 
+    /// <summary>Quotes were removed that do not enclose the whole word, as in ['a','b'].</summary>
+    public bool LostQuotes { get; init; }
+
     /// <summary>A # that stands alone, without quotes.</summary>
     public bool IsHash => Text == "#" && End == Begin + 1;
 }
@@ -56,10 +59,15 @@ internal static class Splitter
         var begin = at;
         var quote = '\0';
         string? bare = null;
+        int? firstClosing = null;
         for (; at < line.Length; at++)
         {
             var c = line[at];
-            if (quote != '\0' && c == quote) quote = '\0';
+            if (quote != '\0' && c == quote)
+            {
+                quote = '\0';
+                firstClosing ??= at;
+            }
             else if (strict && quote == '\0' && c == '"' && JsonWord.IsOpening(line[begin])) throw BrokenJson();
             else if (c == '\\' && quote != '\'')
             {
@@ -75,7 +83,11 @@ internal static class Splitter
             else if (quote == '\0' && char.IsWhiteSpace(c)) break;
             else word.Append(c);
         }
-        return new(word.ToString(), begin, at, IsPlain(line[begin]), quote != '\0') { BareEscape = bare };
+        return new(word.ToString(), begin, at, IsPlain(line[begin]), quote != '\0')
+        {
+            BareEscape = bare,
+            LostQuotes = firstClosing is { } closing && (closing != at - 1 || line[begin] != line[closing]),
+        };
     }
 
     /// <summary>Read as plain words, it would silently lose its quotes.</summary>

@@ -61,6 +61,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
             ?? (Store(word, [.. tokens.Skip(1)]) is { } store ? new Line.Store(store) : throw Misused(word));
         if (line is Line.Store) RefuseOptions(KeysIn(word, tokens));
         Warn(word, tokens);
+        WarnOfLostQuotes(line, tokens);
         return line;
     }
 
@@ -94,6 +95,22 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
             foreach (var key in KeysIn(word, tokens).Skip(1).Where(key => key.IsPlain))
                 if (key.Text.ToUpperInvariant() is "EX" or "NX" or "XX" || ConditionOption.Find(key.Text) is not null)
                     warn?.Invoke($"MSET has no options, so {key.Text} is stored as a key. To confirm that, quote it.");
+    }
+
+    private void WarnOfLostQuotes(Line line, List<Token> tokens)
+    {
+        const int ShownCharacters = 200;
+        // The name of a file is quoted after its sign: GET key >"my file", SET key @"my file".
+        var words = line is Line.Store { Command: StoreCommand.Get } ? tokens.Take(2) : tokens;
+        foreach (var (at, token) in words.Index())
+        {
+            if (!token.LostQuotes || (token.Text is ['@', .. var path] && _files.ContainsKey(path))) continue;
+            var shown = string.Concat(token.Text.EnumerateRunes().Take(ShownCharacters));
+            warn?.Invoke(
+                $"The quotes inside word {at + 1} are removed, which leaves {shown}"
+                + (shown.Length < token.Text.Length ? "..." : "")
+                + " (to keep them, put the whole word in the other kind of quotes, or write \\' and \\\").");
+        }
     }
 
     private static Line? Prompt(string word, string[] rest) => (word, rest) switch

@@ -47,13 +47,13 @@ public static class Contract
         if (method != "HEAD") CheckBody(id, response, answer);
     }
 
-    /// <summary>Any request can be refused because of its token: the document says so once.</summary>
+    /// <summary>A request without a documented operation can be refused because of its token too.</summary>
     private static bool CheckRefusal(string method, Answer answer, bool isDocumented)
     {
         var name = answer.Status switch
         {
             401 when !isDocumented => "Unauthorized",
-            403 when answer.Header("WWW-Authenticate") is not null => "Forbidden",
+            403 when !isDocumented && answer.Header("WWW-Authenticate") is not null => "Forbidden",
             _ => null,
         };
         if (name is null) return false;
