@@ -44,7 +44,7 @@ internal static class App
             RawArguments.Check(arguments, terminal.RawArguments, LockCommands.CommandLength(parsed));
             if (parsed.Action is not HelpPage)
                 StrayOptions.Check(parsed, arguments, text => Print.Warning(terminal, text, json));
-            if (parsed.Action is ParseErrorAction) throw Misused(parsed, arguments);
+            if (parsed.Action is ParseErrorAction) throw CliException.Usage(MaskUrls(Misuse(parsed), arguments));
             ClientOptions.CheckPlaces(parsed);
             return await parsed.InvokeAsync(settings, terminal.Interrupts.Token);
         }
@@ -83,20 +83,24 @@ internal static class App
     }
 
     // The full help would bury the one line that says what is wrong.
-    private static CliException Misused(ParseResult parsed, string[] arguments)
+    private static string Misuse(ParseResult parsed)
     {
         var named = parsed.CommandResult.Command;
         if (named is RootCommand && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
-            return CliException.Usage(
-                $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.");
+            return $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.";
         // The rest of a connection string that lacks its quotes.
         if (parsed.UnmatchedTokens.Any(token => token.Contains("password=", StringComparison.OrdinalIgnoreCase))
             && arguments.Any(argument => argument.StartsWith("--membership", StringComparison.Ordinal)))
-            return CliException.Usage(Clusters.MembershipArgument.Forms);
+            return Clusters.MembershipArgument.Forms;
         // A missing argument is reported once for each place that requires it.
         var problem = string.Join(" ", parsed.Errors.Select(e => Plain(e.Message)).Distinct());
-        return CliException.Usage($"{problem} '{StrayOptions.PathOf(named)} --help' has the details.");
+        return $"{problem} '{StrayOptions.PathOf(named)} --help' has the details.";
     }
+
+    /// <summary>The parser quotes the words that it cannot place, such as a server's URL with a password.</summary>
+    private static string MaskUrls(string message, string[] arguments) =>
+        arguments.Where(word => word.Contains("://", StringComparison.Ordinal))
+            .Aggregate(message, (text, url) => text.Replace(url, Server.Masked(url), StringComparison.Ordinal));
 
     // Only numbers are parsed into a type, and the name of the type means nothing to the user.
     private static string Plain(string message) =>

@@ -3,7 +3,7 @@ namespace OrleansKv.Client;
 /// <summary>A batch for the transports that have no request for it: each operation is a call of its own.</summary>
 internal static class ClientBatch
 {
-    private const string TooLate = "The deadline of the batch had passed before this operation began.";
+    public const string TooLate = "The deadline of the batch had passed before this operation began.";
 
     /// <param name="within">The deadline of the whole batch.</param>
     /// <param name="change">Gets an operation whose deadline is what is left of that.</param>

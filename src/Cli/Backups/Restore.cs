@@ -364,7 +364,13 @@ internal sealed class Restore(
             IdempotencyKey = _id,
             Application = Named ?? part.Application,
         };
-        var reply = await client.SendAndCheckAsync(order, request, cancellation);
+        var reply = await client.SendAsync(order, request, cancellation);
+        if (reply.Status == 413 && part.Wanted is [var only])
+            throw CliException.Usage($"'{only.Key.Text}' cannot be restored. {reply}");
+        if (reply.Status == 413 && part.Wanted.Count / 2 is > 0 and var half)
+            return await SendAsync(part with { Wanted = part.Wanted[..half] }, order, cancellation)
+                + await SendAsync(part with { Wanted = part.Wanted[half..], Entries = 0 }, order, cancellation);
+        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
         var counts = JsonSerializer.Deserialize(reply.Body.Span, RestoreJson.Default.RestoreCounts);
         return counts with
         {

@@ -66,7 +66,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, Ti
     {
         var request = BatchRequest.Request([.. puts.Select(put => put.Operation)]);
         var reply = await client.SendAsync(servers, request, cancellation);
-        if (reply.Status is 400 or 413 && puts.Count > ShortBatch) // a node may accept only shorter ones
+        if (reply.Status is 400 or 413 && puts.Count > ShortBatch) // a node or a proxy may take only shorter ones
             return
             [
                 .. await PutBatchAsync(puts[..(puts.Count / 2)], servers, cancellation),

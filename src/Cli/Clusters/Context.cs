@@ -21,7 +21,7 @@ internal sealed record Context(
 
     /// <exception cref="CliException">It is not an address.</exception>
     public static Server Parse(string address) => Server.FromAddress(address)
-        ?? throw CliException.Usage($"'{address}' is not the address of a server: use host:port or a URL.");
+        ?? throw CliException.Usage(Server.ProblemOf(address));
 }
 
 /// <summary>The contexts of this user, and which one is in use.</summary>

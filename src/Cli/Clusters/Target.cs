@@ -13,6 +13,9 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     /// <summary>Whether commands may also use the other nodes of the cluster, and those that it gets later.</summary>
     public bool Follows { get; private init; }
 
+    /// <summary>The URL of a server has a user or a password, which are not sent.</summary>
+    public bool IgnoresCredentials { get; private init; }
+
     /// <summary>Separates the servers in KV_SERVERS and in 'context add'.</summary>
     public const char Separator = ',';
 
@@ -25,6 +28,7 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         var names = options.Servers is { Count: > 0 } || options.Context is not null
             ? options.Servers
             : Split(terminal.Environment("KV_SERVERS") ?? "");
+        if (names.FirstOrDefault(IsBrokenUrl) is { } broken) throw CliException.Usage(Server.ProblemOf(broken));
         var name = options.Context ?? InUse(terminal.Environment);
         if (name is null or Context.Local) return Local(terminal, options, names);
         var context = ContextFile.Read(terminal.Environment)[name];
@@ -36,8 +40,8 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         return options.Context is null
             ? Local(terminal, options, names)
             : throw CliException.Usage(
-                $"The context '{name}' has no server '{names.First(n => context.Find(n) is null)}': use "
-                + $"{string.Join(", ", context.Nodes())}.");
+                $"The context '{name}' has no server '{Server.Masked(names.First(n => context.Find(n) is null))}': "
+                + $"use {string.Join(", ", context.Nodes())}.");
     }
 
     /// <summary>The context that applies without --context.</summary>
@@ -56,12 +60,16 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     public static string[] Split(string servers) =>
         servers.Split(Separator, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
+    private static bool IsBrokenUrl(string name) =>
+        name.AsSpan().ContainsAny('/', '@') && Server.FromAddress(name) is null;
+
     private static Target Local(Terminal terminal, TargetOptions options, IReadOnlyList<string> names)
     {
         var home = Home.Of(terminal, options.Ca, options.TokenFile);
         return new(null, home, Choose(home, names))
         {
             IsWholeLocalCluster = names.Count == 0,
+            IgnoresCredentials = names.Any(Server.HasCredentials),
             Follows = names.Count <= 1, // from one node of the cluster file, the prompt continues at the others
         };
     }

@@ -77,7 +77,7 @@ internal static class ContextCommands
             throw CliException.Usage($"There is already a context '{name}': 'kv context remove {name}' removes it.");
         var nodes = context.Nodes();
         if (nodes.Count == 0) throw CliException.Usage("Name at least one server: host:port or a URL.");
-        if (nodes.Any(node => new Uri(node.Address).UserInfo.Length > 0))
+        if (context.Servers.Any(Server.HasCredentials))
             throw CliException.Usage("A URL with a password would be stored: use --token-file.");
         if (context.TokenFile is not null && !nodes.All(node => node.IsEncrypted))
             throw CliException.Usage("A token is sent only over TLS: use https:// URLs, or leave --token-file out.");

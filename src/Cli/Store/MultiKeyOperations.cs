@@ -1,5 +1,6 @@
 using System.Text.Json;
 using OrleansKv.Cli.Http;
+using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Store;
 
@@ -8,33 +9,38 @@ internal sealed class MultiKeyOperations(CommandContext context)
 {
     public Task GetAsync(StoreCommand.GetMany command, ServerChoice servers, CancellationToken cancellation) =>
         RunAsync(
-            command.Names, key => new BatchOperation.Get(KeyArgument.Existing(key).Text), key => key,
+            command.Names, key => new BatchOperation.Get(KeyArgument.Existing(key).Text),
             PrintValue, servers, cancellation);
 
     public Task SetAsync(StoreCommand.SetMany command, ServerChoice servers, CancellationToken cancellation) =>
         RunAsync(
             command.Pairs, pair => new BatchOperation.Set(KeyArgument.Parse(pair.Key).Text, pair.Value.ToValue()),
-            pair => pair.Key, PrintSet, servers, cancellation);
+            PrintSet, servers, cancellation);
 
     /// <summary>Prints every result.</summary>
     /// <exception cref="CliException">One failed; it has the exit code of the first that did.</exception>
     private async Task RunAsync<T>(
-        IReadOnlyList<T> items, Func<T, BatchOperation> operation, Func<T, string> keyOf,
+        IReadOnlyList<T> items, Func<T, BatchOperation> operation,
         Action<string, JsonElement> print, ServerChoice servers, CancellationToken cancellation)
     {
         var code = ExitCode.Ok;
-        foreach (var part in items.Chunk(OptionChecks.BatchOperations))
+        var sender = new BatchSender(async request =>
+            new RetryResult<KvReply>.Answered(await context.Client.SendAsync(servers, request, cancellation)));
+        foreach (var batch in items.Chunk(OptionChecks.BatchOperations))
+            await sender.SendAsync([.. batch.Select(item => operation(item).Prepare())], ShowAll);
+        if (code != ExitCode.Ok) throw new CliException(code, "");
+
+        void ShowAll(PreparedOperation[] part, RetryResult<KvReply> ended)
         {
-            var request = BatchRequest.Request([.. part.Select(item => operation(item).Prepare())]);
-            var reply = await context.Client.SendAndCheckAsync(servers, request, cancellation);
+            var reply = ((RetryResult<KvReply>.Answered)ended).Reply;
+            if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
             using var answer = BatchResults.Parse(reply.Body);
-            foreach (var (item, result) in part.Zip(BatchResults.ResultsIn(answer)))
+            foreach (var (sent, result) in part.Zip(BatchResults.ResultsIn(answer)))
             {
-                var one = Show(keyOf(item), result, reply.Lost, print);
+                var one = Show(sent.Key.Text, result, reply.Lost, print);
                 if (code == ExitCode.Ok) code = one;
             }
         }
-        if (code != ExitCode.Ok) throw new CliException(code, "");
     }
 
     /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>

@@ -102,9 +102,19 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         var prepared = PreparedOperation.Of(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
         if (prepared.Length == 0) return [];
-        var request = BatchRequest.Request(prepared);
-        return BatchResults.Of(
-            prepared, await SendAsync("batch", request, deadline, cancellationToken).ConfigureAwait(false));
+        long? start = null;
+        return await new BatchSender(SendPartAsync).ResultsAsync(prepared).ConfigureAwait(false);
+
+        Task<RetryResult<KvReply>> SendPartAsync(KvRequest request)
+        {
+            var spent = start is { } first ? _pool.Time.GetElapsedTime(first) : TimeSpan.Zero;
+            start ??= _pool.Time.GetTimestamp();
+            var left = (deadline ?? _options.Retry.Deadline) - spent;
+            return left > TimeSpan.Zero
+                ? SendAsync("batch", request, left, cancellationToken)
+                : Task.FromResult<RetryResult<KvReply>>(
+                    new RetryResult<KvReply>.Unavailable(ClientBatch.TooLate, Unreached: false, OutOfTime: true));
+        }
     }
 
     /// <inheritdoc/>
@@ -170,7 +180,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
 
     private static void CheckMediaType(Value? value)
     {
-        if (value?.ContentType is { } type && (type.Length == 0 || type.AsSpan().ContainsAnyExceptInRange(' ', '~')))
+        if (value?.ContentType is { } type && !KeyRequests.FitsHeader(type))
             throw new ArgumentException(
                 "The media type must be printable ASCII, because it is sent in an HTTP header.", nameof(value));
     }

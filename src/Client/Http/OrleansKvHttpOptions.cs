@@ -107,7 +107,8 @@ internal sealed class NodeAddressesAttribute : ValidationAttribute
     {
         var nodes = (IList<string>)value!;
         var problem = nodes.Count == 0 ? "is empty"
-            : nodes.FirstOrDefault(n => Server.FromAddress(n) is null) is { } wrong ? $"has '{wrong}'"
+            : nodes.FirstOrDefault(n => Server.FromAddress(n) is null) is { } wrong
+                ? $"has '{Server.Masked(wrong)}'"
             : nodes.GroupBy(Server.FromAddress).FirstOrDefault(same => same.Count() > 1) is { } twice
                 ? $"contains {twice.Key} twice"
             : null;
@@ -137,7 +138,7 @@ internal sealed class TokenOverTlsAttribute : ValidationAttribute
             return new($"{name} is not a token: it must be printable ASCII without spaces or line breaks.");
         var nodes = ((OrleansKvHttpOptions)validationContext.ObjectInstance).Nodes;
         return nodes.FirstOrDefault(n => Server.FromAddress(n) is { IsEncrypted: false }) is { } open
-            ? new($"{name} is sent over TLS only: write https:// before '{open}'.")
+            ? new($"{name} is sent over TLS only: write https:// before '{Server.Masked(open)}'.")
             : null;
     }
 }

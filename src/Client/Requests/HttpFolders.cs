@@ -47,8 +47,8 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
     protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
     {
         var deletes = Array.ConvertAll(keys, key => new BatchOperation.Delete(key).Prepare());
-        var ended = await send(BatchRequest.Request(deletes), cancellation).ConfigureAwait(false);
-        return FolderCalls.ResultsOf(BatchResults.Of(deletes, ended));
+        var sender = new BatchSender(request => send(request, cancellation));
+        return FolderCalls.ResultsOf(await sender.ResultsAsync(deletes).ConfigureAwait(false));
     }
 
     private static string And(string name, string? value) =>

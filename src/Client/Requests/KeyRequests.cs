@@ -54,6 +54,9 @@ internal static class KeyRequests
     /// <summary>Sent only once: a second clear would delete what was written after the first.</summary>
     public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
 
+    public static bool FitsHeader(string mediaType) =>
+        mediaType.Length > 0 && !mediaType.AsSpan().ContainsAnyExceptInRange(' ', '~');
+
     private static string QueryOf(Change change) => $"op={change.Operation.Name}"
         + (change.Operation.Has(Takes.By) ? string.Create(CultureInfo.InvariantCulture, $"&by={change.By}") : "")
         + (change is { Operation.NeedsTtl: true, Ttl: 0 } ? "&ttl=none" : "");

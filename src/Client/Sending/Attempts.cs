@@ -38,6 +38,7 @@ internal sealed class Attempts : IDisposable
         var (reply, failure) = await SendAsync(server, request, maxWait, cancellation, isLost).ConfigureAwait(false);
         if (reply is null) return failure!;
         if (AnswerOrigin.Has(request, reply)) return Classify(reply);
+        if (ProxyLimit.RefusalIn(request, reply) is { } refusal) return Classify(refusal);
         var left = maxWait - _time.GetElapsedTime(start);
         return left > TimeSpan.Zero && AnswerOrigin.MayHave(request, reply)
             && await IsNodeAsync(server, AnswerOrigin.Question(request), left, cancellation).ConfigureAwait(false)
@@ -98,7 +99,7 @@ internal sealed class Attempts : IDisposable
         await SendAsync(server, question, maxWait, cancellation).ConfigureAwait(false) is ({ } reply, _)
         && AnswerOrigin.Has(question, reply);
 
-    /// <param name="reply">From a node.</param>
+    /// <param name="reply">From a node, or in the form of a node's answer.</param>
     private static Attempt<KvReply> Classify(KvReply reply) => reply.Status switch
     {
         503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter)

@@ -6,7 +6,7 @@ namespace OrleansKv.Client;
 /// <summary>The text of an answer that is not a success.</summary>
 internal static class ProblemText
 {
-    private const string TypePrefix = "urn:orleanskv:";
+    public const string TypePrefix = "urn:orleanskv:";
 
     /// <summary>The detail of an application/problem+json answer, or the best substitute for it.</summary>
     public static string Describe(KvReply reply)

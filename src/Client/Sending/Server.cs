@@ -1,25 +1,52 @@
+using System.Buffers;
+using System.Text.RegularExpressions;
+
 namespace OrleansKv.Client;
 
 /// <summary>A node, as known to a client.</summary>
 /// <param name="Name">"A", or the address if it is not in a cluster file.</param>
-internal sealed record Server(string Name, string Address)
+internal sealed partial record Server(string Name, string Address)
 {
     public bool IsEncrypted => Address.StartsWith("https://", StringComparison.Ordinal);
 
     /// <summary>False for "A", the name of a node in a cluster file.</summary>
     public bool IsNamedByAddress => Address.EndsWith($"//{Name}", StringComparison.Ordinal);
 
-    /// <summary>Parses host:port or a URL without a path; null if it is neither.</summary>
-    public static Server? FromAddress(string text)
-    {
-        var url = text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text;
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https"))
-            return null;
-        if (uri.AbsolutePath != "/" || (!text.Contains(':') && uri.IsDefaultPort)) return null;
-        return new(uri.Authority, uri.GetLeftPart(UriPartial.Authority));
-    }
+    /// <summary>
+    /// Parses host:port or a URL without a path; null if it is neither. A user and a password are never sent, and are
+    /// dropped here so that no message shows them.
+    /// </summary>
+    public static Server? FromAddress(string text) =>
+        UrlIn(text) is { AbsolutePath: "/" } url && (text.Contains(':') || !url.IsDefaultPort)
+            ? new(url.Authority, $"{url.Scheme}://{url.Authority}")
+            : null;
+
+    public static bool HasCredentials(string address) => UrlIn(address) is { UserInfo.Length: > 0 };
+
+    /// <summary>Says what is wrong with a text that <see cref="FromAddress"/> refuses.</summary>
+    public static string ProblemOf(string text) => UrlIn(text) is { AbsolutePath: not "/" } url
+        ? $"'{Masked(text)}' has a path, but the store must be at the root of its address: use "
+            + $"{url.Scheme}://{url.Authority}. Behind a proxy, give the store a host name or a port of its own."
+        : $"'{Masked(text)}' is not the address of a server: use host:port, http://host:port or https://host:port.";
+
+    /// <summary>An address as it was typed, valid or not, without the parts that may be secret.</summary>
+    public static string Masked(string text) => Secrets().Replace(text, "${kept}***");
 
     public override string ToString() => Name;
+
+    private static Uri? UrlIn(string text) =>
+        Uri.TryCreate(
+            text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text, UriKind.Absolute, out var url)
+        && url.Scheme is "http" or "https"
+        && !(url.PathAndQuery + url.Fragment).Contains('@') // the "port" is the beginning of a password
+            ? url
+            : null;
+
+    /// <summary>All before the last @; a password that was cut at the comma of a list; a query.</summary>
+    [GeneratedRegex(
+        @"^(?<kept>\w+://)?.*(?=@)|^(?<kept>\w+://[^/:\[]*:)(?!\d*(/|$)).*|(?<kept>\?).+",
+        RegexOptions.ExplicitCapture | RegexOptions.Singleline)]
+    private static partial Regex Secrets();
 }
 
 /// <param name="Servers">In the order in which they are tried.</param>
@@ -39,16 +66,12 @@ internal static class KeyAddress
     private static readonly UriCreationOptions AsWritten =
         new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    public static string Path(Key key)
-    {
-        // Web servers reject a NUL in a path in any encoding; in the query it is data. The path of a legacy key may be
-        // that of an endpoint.
-        if (key.Text.Contains('\0') || key.IsLegacy) return ByName(key);
-        // "." and ".." consist of unreserved characters, but a proxy would resolve them.
-        return key.Text is "." or ".."
-            ? "/" + key.Text.Replace(".", "%2E", StringComparison.Ordinal)
-            : "/" + Uri.EscapeDataString(key.Text);
-    }
+    private static readonly SearchValues<char> Harmless =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~:@/");
+
+    /// <remarks>The path of a legacy key may be that of an endpoint.</remarks>
+    public static string Path(Key key) =>
+        SurvivesProxies(key.Text) && !key.IsLegacy ? "/" + Uri.EscapeDataString(key.Text) : ByName(key);
 
     /// <summary>
     /// For POST: the path of a key named "clear" would delete everything.
@@ -60,6 +83,17 @@ internal static class KeyAddress
         path + (path.Contains('?') ? '&' : '?') + parameter;
 
     public static Uri At(Server server, string pathAndQuery) => new(server.Address + pathAndQuery, AsWritten);
+
+    /// <summary>
+    /// Escapes do not protect a path, because proxies decode it first. Then they merge slashes and resolve dots; some
+    /// also trim dots and spaces, cut at ';', read '\' as '/', or decode again. They leave a query alone.
+    /// </summary>
+    private static bool SurvivesProxies(ReadOnlySpan<char> key)
+    {
+        foreach (var segment in key.Split('/'))
+            if (key[segment] is [] or [.., '.']) return false;
+        return !key.ContainsAnyExcept(Harmless);
+    }
 
     private static string ByName(Key key) => "/_/key?name=" + Uri.EscapeDataString(key.Text);
 }

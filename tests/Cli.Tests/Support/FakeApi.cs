@@ -18,7 +18,7 @@ internal sealed class FakeApi(string node, FakeStore store)
     public async Task AnswerAsync(HttpContext context, string target)
     {
         var path = target.Split('?')[0];
-        var key = Uri.UnescapeDataString(path[1..]);
+        var key = path == "/_/key" ? $"{context.Request.Query["name"]}" : Uri.UnescapeDataString(path[1..]);
         var method = context.Request.Method;
         if (path == "/_/cluster") await SendAsync(context, 200, Status());
         else if (path == "/_/health/ready") await SendAsync(context, 200, "{\"status\":\"ready\"}");

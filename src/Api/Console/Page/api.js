@@ -19,8 +19,12 @@ export class RequestError extends Error {
  * @throws {RequestError}
  */
 export async function send(method, path, { body, headers = {}, signal, seconds = 15 } = {}) {
-  if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path))
-    path = `/_/apps/${encodeURIComponent(application)}${path}`;
+  if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path)) {
+    // With a name such as a/../b, the browser or a proxy would turn the path into that of other keys.
+    if (!/^\w[\w.-]*$/.test(application))
+      throw new RequestError(400, 'bad-request', `'${application}' is not the name of an application.`);
+    path = `/_/apps/${application}${path}`;
+  }
   for (;;) {
     const sent = authorization();
     const response = await answer(method, path, { body, headers: { ...headers, ...sent }, signal, seconds });
@@ -30,7 +34,7 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
   }
 }
 
-/** The path of a key: as a parameter, because browsers fold a path such as a/../b. */
+/** The path of a key: as a parameter, because browsers and proxies fold a path such as a/../b. */
 export const keyPath = (key, query = '') => `/_/key?name=${encodeURIComponent(key)}${query}`;
 
 /** A retry with the same id is applied once. crypto.randomUUID exists on HTTPS and localhost only. */
@@ -60,6 +64,9 @@ async function explain(response) {
     const type = String(problem.type).replace('urn:orleanskv:', '');
     return new RequestError(response.status, type, problem.detail ?? problem.title);
   } catch {
+    if (response.status === 413)
+      return new RequestError(413, 'proxy-limit',
+        'The value exceeds the limit of a proxy, so nothing was changed. In nginx, raise client_max_body_size.');
     return new RequestError(response.status, 'unknown', `The node answered with status ${response.status}.`);
   }
 }
