@@ -67,7 +67,7 @@ public class BulkFiles
     {
         var text = $"{{\"key\":\"{new string('x', 200_000)}\"}}\n{{\"key\":\"a\"}}\n";
         var entries = new JsonEntries(new MemoryStream(Encoding.UTF8.GetBytes(text)), longest: 100_000);
-        Assert.Equal("the entry is longer than 100000 bytes", (await entries.NextAsync(default))!.Value.Problem);
+        Assert.Contains("is longer than 100,000 bytes", (await entries.NextAsync(default))!.Value.Problem);
         var next = (await entries.NextAsync(default))!.Value;
         Assert.Equal((2, 2, "{\"key\":\"a\"}"), (next.Number, next.Line, Encoding.UTF8.GetString(next.Json.Span)));
         Assert.Null(await entries.NextAsync(default));

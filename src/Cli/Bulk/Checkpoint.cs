@@ -51,7 +51,11 @@ internal sealed record FailedLine(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Entry = null)
 {
     public static FailedLine Of(long number, long line, string? key, string reason) =>
-        new(line, key, reason, number == line ? null : number);
+        new(line, key is null ? null : Shorten(key), Shorten(reason), number == line ? null : number);
+
+    /// <summary>Leaves out the middle of a text that quotes megabytes of a line. A valid key stays whole.</summary>
+    private static string Shorten(string text) =>
+        text.Length <= 2 * Limits.KeyBytes ? text : $"{text[..100]}...{text[^100..]}";
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -14,7 +14,11 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private readonly CsvLayout _layout;
     private readonly TextDecoder _decoder;
     private readonly TextWriter _notes;
-    private readonly CsvReader _parser;
+    private readonly BoundedRows _rows;
+    private CsvReader _parser;
+
+    /// <summary>The lines of the file before the first one that this parser has read.</summary>
+    private long _linesBefore;
 
     /// <summary>Where each of <see cref="Known"/> is; -1: the table lacks it.</summary>
     private int[] _columns = [];
@@ -26,21 +30,12 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     /// <summary>A rejected row that spans lines: it may have swallowed other rows, so each line is reported.</summary>
     private (long First, long Next, long Last) _swallowed = (0, 1, 0);
 
-    public CsvEntries(Stream stream, CsvLayout layout, TextDecoder decoder, TextWriter notes)
+    public CsvEntries(
+        Stream stream, CsvLayout layout, TextDecoder decoder, TextWriter notes, int longest = ByteLines.MaxBytes)
     {
         (_text, _layout, _decoder, _notes) = (TextDecoder.Open(stream), layout, decoder, notes);
-        _parser = CsvReader.Create(_text, new CsvReaderOptions
-        {
-            Separator = layout.Separator,
-            HasHeader = false,
-            SkipEmptyLines = false,
-            TrackLineNumbers = true,
-            TrimWhitespace = layout.IsPadded,
-            MaxRecordSize = ByteLines.MaxBytes,
-            // In a row without quoted fields, a quote is an ordinary character, as in JSON or 5".
-            OnMalformedRecord = bad => _hasBadQuote = bad.Reason != CsvMalformedReason.StrayQuote
-                || bad.RawRecord.Split(layout.Separator).Any(field => field.TrimStart(' ').StartsWith('"')),
-        });
+        _rows = new(_text, layout, longest);
+        _parser = StartParser();
     }
 
     public async ValueTask<RawEntry?> NextAsync(CancellationToken cancellation)
@@ -50,17 +45,23 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
         if (_swallowed.Next <= _swallowed.Last)
             return new(++_number, _swallowed.Next++, Problem:
                 $"the line is inside a quoted field of the rejected row in line {_swallowed.First:N0}");
-        if (await ReadAsync(cancellation) is not { } row) return null;
-        var entry = new RawEntry(++_number, _layout.LinesAbove + _parser.LineNumber);
-        if (_header is null) TakeHeader(row);
-        else if (_hasBadQuote || !row.All(IsEmpty)) entry = Fill(entry, row, _header);
-        if (entry.Problem is not null) _swallowed = (entry.Line, entry.Line + 1, LastLineOf(entry));
-        return entry;
+        try
+        {
+            return await ReadAsync(cancellation) is { } row ? EntryOf(row) : null;
+        }
+        catch (LongRowException e)
+        {
+            if (_header is null) throw new InvalidDataException($"Line {e.Line:N0} is the header, but {e.Message}.");
+            _parser.Dispose();
+            _parser = StartParser();
+            return new(++_number, e.Line, Problem: e.Message);
+        }
     }
 
     public void Dispose()
     {
         _parser.Dispose();
+        _rows.Dispose();
         _text.Dispose();
     }
 
@@ -69,6 +70,33 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private static string Name(string cell) => TextDecoder.WithoutMark(cell).Trim(' ', '\t');
 
     private static string Joined(string name) => string.Concat(name.Split('_', '-', ' '));
+
+    private CsvReader StartParser()
+    {
+        _linesBefore = _rows.Lines;
+        return CsvReader.Create(_rows, new CsvReaderOptions
+        {
+            Separator = _layout.Separator,
+            HasHeader = false,
+            SkipEmptyLines = false,
+            TrackLineNumbers = true,
+            TrimWhitespace = _layout.IsPadded,
+            // Above the limit of the rows: the parser keeps UTF-8, in which a byte of the file may take two.
+            MaxRecordSize = 3 * ByteLines.MaxBytes,
+            // In a row without quoted fields, a quote is an ordinary character, as in JSON or 5".
+            OnMalformedRecord = bad => _hasBadQuote = bad.Reason != CsvMalformedReason.StrayQuote
+                || bad.RawRecord.Split(_layout.Separator).Any(field => field.TrimStart(' ').StartsWith('"')),
+        });
+    }
+
+    private RawEntry EntryOf(string[] row)
+    {
+        var entry = new RawEntry(++_number, _linesBefore + _parser.LineNumber);
+        if (_header is null) TakeHeader(row);
+        else if (_hasBadQuote || !row.All(IsEmpty)) entry = Fill(entry, row, _header);
+        if (entry.Problem is not null) _swallowed = (entry.Line, entry.Line + 1, LastLineOf(entry));
+        return entry;
+    }
 
     private long LastLineOf(RawEntry row) => row.Line + _parser.RawRecord.TrimEnd("\r\n"u8) switch
     {

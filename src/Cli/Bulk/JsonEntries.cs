@@ -112,30 +112,28 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     private async ValueTask<RawEntry?> ReadAsync(CancellationToken cancellation)
     {
         _isUsed = true;
-        var (state, length, line, isLast, isOneLine) = (new JsonReaderState(Deep), 0, _line, false, false);
+        var (state, length, line, isLast) = (new JsonReaderState(Deep), 0, _line, false);
         var isTail = _answer is not null && _buffer[_begin] == ']';
         if (isTail) (state, _answer, _isInArray) = (_answer!.Value, null, false);
         _seen = Seen.None;
-        string? problem = null;
         try
         {
-            while (problem is null && !Advance(isLast, ref state, ref length))
+            while (!Advance(isLast, ref state, ref length))
             {
-                if (_end - _begin > longest) problem = $"the entry is longer than {longest} bytes";
-                else isLast = !await FillAsync(cancellation);
+                if (Rest.Length > longest)
+                {
+                    if (!await SkipWithinLineAsync(cancellation)) await SkipAsync(isOneLine: false, cancellation);
+                    return new(++_number, line, default, $"the entry {ByteLines.TooLong(longest)}");
+                }
+                isLast = !await FillTokenAsync(length, cancellation);
             }
         }
         catch (JsonException e)
         {
-            problem = isLast
+            await SkipAsync(isOneLine: e.LineNumber == 0, cancellation);
+            return new(++_number, line, default, isLast
                 ? "the file ends in the middle of this entry"
-                : $"the line is not JSON: {JsonErrors.Reason(e)}";
-            isOneLine = e.LineNumber == 0;
-        }
-        if (problem is not null)
-        {
-            await SkipAsync(isOneLine, cancellation);
-            return new(++_number, line, default, problem);
+                : $"the line is not JSON: {JsonErrors.Reason(e)}");
         }
         var json = _buffer.AsMemory(_begin, length);
         _line += json.Span.Count((byte)'\n');
@@ -177,6 +175,23 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return false;
     }
 
+    /// <summary>Skips an entry without keeping it: the other entries of a dump follow in the same line.</summary>
+    /// <returns>False if the line ends first.</returns>
+    private async ValueTask<bool> SkipWithinLineAsync(CancellationToken cancellation)
+    {
+        var (depth, isInString, isEscaped) = (0, false, false);
+        while ((_begin < _end || await FillAsync(cancellation)) && _buffer[_begin] != '\n')
+        {
+            var next = (char)_buffer[_begin++];
+            if (isEscaped) isEscaped = false;
+            else if (next == '"') isInString = !isInString;
+            else if (isInString) isEscaped = next == '\\';
+            else if (next is '{' or '[') depth++;
+            else if (next is '}' or ']' && --depth == 0) return true;
+        }
+        return false;
+    }
+
     /// <summary>
     /// Skips the line, and the following ones up to one that begins as an entry does: with a brace that is not further
     /// to the right.
@@ -203,6 +218,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         {
             var indent = Rest.IndexOfAnyExcept((byte)' ', (byte)'\t');
             if (indent >= 0) return indent <= column && (Rest[indent] == '{' || (_isInArray && Rest[indent] == ']'));
+            if (Rest.Length > Math.Min(column, longest)) return false;
             if (!await FillAsync(cancellation)) return true;
         }
     }
@@ -212,6 +228,26 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         _begin += length;
         _line++;
         (_column, _isUsed) = (0, false);
+    }
+
+    /// <summary>
+    /// The parser begins an unfinished token again each time. To keep that linear, a long one is read until it has
+    /// doubled, or until a line with text has ended: a slow input may pause there.
+    /// </summary>
+    /// <param name="parsed">The bytes of the entry before the token.</param>
+    /// <returns>False if the stream has no more bytes.</returns>
+    private async ValueTask<bool> FillTokenAsync(int parsed, CancellationToken cancellation)
+    {
+        const int ShortToken = 4096;
+        var before = Rest.Length;
+        var enough = before - parsed < ShortToken ? before : Math.Min(before + (before - parsed), longest);
+        var hasText = false;
+        for (var seen = before; seen <= enough && await FillAsync(cancellation); seen = Rest.Length)
+        {
+            hasText |= Rest[seen..].ContainsAnyExcept(" \t\r\n"u8);
+            if (hasText && Rest[seen..].Contains((byte)'\n')) break;
+        }
+        return Rest.Length > before;
     }
 
     /// <returns>False at the end of the stream.</returns>

@@ -25,9 +25,10 @@ internal sealed class SettingLines(Stream stream)
     {
         if (_unread.TryPop(out var again)) return again;
         if (await _lines.NextAsync(cancellation) is not { } line) return null;
-        if (line.IsCut) throw new InvalidDataException($"Line {Number:N0} is too long for a value.");
+        if (line.IsCut) throw new InvalidDataException($"Line {Number:N0} {ByteLines.TooLong()}.");
         if ((_entryBytes += line.Bytes.Length + 1) > ByteLines.MaxBytes)
-            throw new InvalidDataException($"The value that begins in line {_entryLine:N0} is never closed.");
+            throw new InvalidDataException(
+                $"The value that begins in line {_entryLine:N0} {ByteLines.TooLong()}. Shorten it, or close it.");
         // Otherwise a file with the line ends of old Macs would be stored as one value.
         if (line.Bytes.Span.TrimEnd((byte)'\r') is var text && text.Contains((byte)'\r'))
             throw new InvalidDataException(

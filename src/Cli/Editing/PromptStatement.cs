@@ -23,6 +23,9 @@ internal sealed class PromptStatement
     /// <summary>The command continues on the next line.</summary>
     public bool IsOpen { get; private set; }
 
+    /// <summary>The rest of its JSON is read, so that it is not taken for commands, but is not kept.</summary>
+    public bool IsCut { get; private set; }
+
     /// <summary>Adds the next line.</summary>
     /// <returns>False if the line cannot continue the JSON before it; it is not added then.</returns>
     public bool TryAdd(string line)
@@ -31,6 +34,12 @@ internal sealed class PromptStatement
         {
             _json.Add("\n" + line);
             if (_json.IsBroken) return IsOpen = false;
+            IsCut |= _text.Length + line.Length > ByteLines.MaxBytes;
+            if (IsCut)
+            {
+                IsOpen = !_json.IsWhole;
+                return true;
+            }
         }
         _text.Append('\n').Append(line);
         // A long continuation is not parsed again from its start on every line.

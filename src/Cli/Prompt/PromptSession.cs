@@ -77,7 +77,9 @@ internal sealed class PromptSession(
             // A line that does not continue the JSON is the next command: every line of a script is executed.
             if (!statement.TryAdd(line)) _next = line;
         }
-        return statement.Text;
+        return statement.IsCut
+            ? throw CliException.Usage($"The command that begins in line {_firstLine} {ByteLines.TooLong()}.")
+            : statement.Text;
     }
 
     private Task<string?> ReadLineAsync(string prompt, CancellationToken cancellation)
@@ -212,7 +214,7 @@ internal sealed class PromptSession(
     private void Use(string name)
     {
         if (!TryUse(name))
-            throw CliException.Usage($"There is no server '{Print.Visible(name)}': use {Names}.");
+            throw CliException.Usage($"There is no server '{Print.Visible(Server.Masked(name))}': use {Names}.");
     }
 
     private bool TryUse(string name)

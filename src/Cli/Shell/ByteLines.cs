@@ -23,6 +23,10 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
     /// <summary>Lines read so far.</summary>
     public long Number { get; private set; }
 
+    /// <summary>The end of a sentence about input that is too long to be read at all.</summary>
+    public static string TooLong(int maxBytes = MaxBytes) =>
+        $"is longer than {maxBytes:N0} bytes, and the limit for a value is {Limits.ValueBytes:N0} bytes";
+
     /// <returns>Null at the end. The bytes are valid until the next call.</returns>
     public async ValueTask<ByteLine?> NextAsync(CancellationToken cancellation)
     {

@@ -26,8 +26,7 @@ internal sealed class TextInput(Stream stream) : TextReader
         _lines ??= new(await AsUtf8Async());
         if (await _lines.NextAsync(CancellationToken.None) is not { } line) return null;
         if (line.IsCut)
-            throw CliException.Usage(
-                $"Line {_lines.Number} of standard input is longer than {ByteLines.MaxBytes} bytes.");
+            throw CliException.Usage($"Line {_lines.Number} of standard input {ByteLines.TooLong()}.");
         // A comment is never executed, so its encoding does not matter.
         if (line.Bytes.Span.TrimStart(" \t"u8) is [(byte)'#', ..]) return Encoding.UTF8.GetString(line.Bytes.Span);
         var rejected = $"Line {_lines.Number} of standard input was not executed";

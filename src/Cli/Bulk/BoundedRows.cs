@@ -1,0 +1,84 @@
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>
+/// Passes CSV on to its parser, and skips a row that is too long to keep in memory. The parser's own limit would end
+/// the import, because it cannot find the next row. Only asynchronous reads are supported.
+/// </summary>
+/// <param name="text">Has one character for each byte, and is read from its header on.</param>
+internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxBytes) : TextReader
+{
+    private readonly char[] _buffer = new char[64 * 1024];
+    private int _begin;
+    private int _end;
+    private Place _place;
+    private char _previous;
+    private long _rowBytes;
+    private long _rowLine;
+
+    private enum Place
+    {
+        FieldStart,
+        Plain,
+        Quoted,
+        AfterQuote,
+    }
+
+    /// <summary>The lines of the file that have been read to their end.</summary>
+    public long Lines { get; private set; } = layout.LinesAbove;
+
+    /// <exception cref="LongRowException">The last row is incomplete. The next read begins with another.</exception>
+    public override async ValueTask<int> ReadAsync(Memory<char> buffer, CancellationToken cancellationToken = default)
+    {
+        if (_rowBytes > maxBytes) throw await SkipRowAsync(cancellationToken);
+        if (!await HasMoreAsync(cancellationToken)) return 0;
+        var first = _begin;
+        var end = Math.Min(_end, first + buffer.Length);
+        while (_begin < end && _rowBytes <= maxBytes) Advance();
+        _buffer.AsMemory(first.._begin).CopyTo(buffer);
+        return _begin - first;
+    }
+
+    private async ValueTask<LongRowException> SkipRowAsync(CancellationToken cancellation)
+    {
+        while (_rowBytes > 0 && await HasMoreAsync(cancellation))
+            while (_rowBytes > 0 && _begin < _end)
+                Advance();
+        var firstLine = _rowLine;
+        var lastLine = _rowBytes > 0 ? Lines + 1 : Lines;
+        _rowBytes = 0;
+        if (_previous == '\r' && await HasMoreAsync(cancellation) && _buffer[_begin] == '\n') Advance();
+        var extent = _place == Place.Quoted ? "; its quote is never closed, so the rest of the file was not imported"
+            : lastLine > firstLine ? $"; the row ends in line {lastLine:N0}"
+            : "";
+        return new(firstLine, $"the row {ByteLines.TooLong(maxBytes)}{extent}");
+    }
+
+    private void Advance()
+    {
+        var next = _buffer[_begin++];
+        if (_rowBytes++ == 0) _rowLine = Lines + 1;
+        if (next == '\r' || (next == '\n' && _previous != '\r')) Lines++;
+        if (next is '\r' or '\n' && _place != Place.Quoted) _rowBytes = 0;
+        _previous = next;
+        _place = (_place, next) switch
+        {
+            (Place.Quoted, '"') => Place.AfterQuote,
+            (Place.Quoted, _) or (Place.FieldStart or Place.AfterQuote, '"') => Place.Quoted,
+            _ when _rowBytes == 0 || next == layout.Separator => Place.FieldStart,
+            (Place.FieldStart, ' ' or '\t') when layout.IsPadded => Place.FieldStart,
+            _ => Place.Plain,
+        };
+    }
+
+    private async ValueTask<bool> HasMoreAsync(CancellationToken cancellation)
+    {
+        if (_begin == _end) (_begin, _end) = (0, await text.ReadAsync(_buffer, cancellation));
+        return _begin < _end;
+    }
+}
+
+internal sealed class LongRowException(long line, string message) : Exception(message)
+{
+    /// <summary>The line where the row begins.</summary>
+    public long Line => line;
+}
