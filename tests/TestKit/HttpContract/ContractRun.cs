@@ -3,18 +3,21 @@ namespace OrleansKv.TestKit.HttpContract;
 /// <summary>Runs the table against a node.</summary>
 public static class ContractRun
 {
+    /// <param name="nodes">The nodes that may answer, if the address is that of a proxy.</param>
     /// <returns>What differed, a line each; empty when all is as it should be.</returns>
-    public static async Task<IReadOnlyList<string>> DifferencesAsync(HttpClient http, string address)
+    public static async Task<IReadOnlyList<string>> DifferencesAsync(
+        HttpClient http, string address, IEnumerable<string>? nodes = null)
     {
         var differences = new List<string>();
         foreach (var row in Table.Rows)
         {
             if (row.Status == 200 && row.Target.Contains("consistency=local"))
-                await Poll.UntilAsync("the node's own replica has the key", async () =>
-                {
-                    using var local = await http.GetAsync(new Uri($"http://{address}{row.Target}"));
-                    return differences.Count > 0 || local.IsSuccessStatusCode;
-                });
+                foreach (var node in nodes ?? [address])
+                    await Poll.UntilAsync("the node's own replica has the key", async () =>
+                    {
+                        using var local = await http.GetAsync(new Uri($"http://{node}{row.Target}"));
+                        return differences.Count > 0 || local.IsSuccessStatusCode;
+                    });
             using var request = row.Request(address);
             using var answer = await http.SendAsync(request);
             var body = await answer.Content.ReadAsByteArrayAsync();
