@@ -90,7 +90,7 @@ internal static class App
             return $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.";
         // The rest of a connection string that lacks its quotes.
         if (parsed.UnmatchedTokens.Any(token => token.Contains("password=", StringComparison.OrdinalIgnoreCase))
-            && arguments.Any(argument => argument.StartsWith("--membership", StringComparison.Ordinal)))
+            && parsed.Tokens.Any(token => token.Value == "--membership"))
             return Clusters.MembershipArgument.Forms;
         // A missing argument is reported once for each place that requires it.
         var problem = string.Join(" ", parsed.Errors.Select(e => Plain(e.Message)).Distinct());
