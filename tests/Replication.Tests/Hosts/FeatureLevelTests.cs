@@ -13,30 +13,28 @@ public sealed class FeatureLevelTests
     [Fact]
     public async Task The_level_is_raised_once_all_nodes_run_a_program_that_knows_it()
     {
-        NodeId? old = NodeId.Parse("C");
-        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C")
+        // Each node sees an older peer. One that saw none would raise its level, and its requests would raise theirs.
+        var older = FeatureLevel.First;
+        string[] names = ["A", "B", "C"];
+        await using var cluster = new HostCluster(older, names)
         {
-            Wire = (peer, real) =>
-                new AnnouncedLevel(real, () => peer == old ? FeatureLevel.First : FeatureLevel.Latest),
+            Wire = (peer, real) => new AnnouncedLevel(real, () => $"{peer}" == "A" ? FeatureLevel.Latest : older),
         };
-        foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
-        await cluster.ReadyAsync("A", "B", "C");
-        // C itself sees two nodes that know the next level, so it shows when the others have decided as well.
-        await Poll.UntilAsync("C has raised it", () => cluster.Disks["C"].Level == FeatureLevel.Latest);
-        await cluster.SetAsync("A", "k", "old");
-        Assert.Equal(FeatureLevel.First, cluster.Disks["A"].Level);
-        await Poll.UntilAsync("A has stored it", () => cluster.Disks["A"].Read(Key.From("k"))?.Entry is not null);
-        Assert.Equal(1, cluster.Disks["A"].Read(Key.From("k"))!.Entry!.Level);
+        foreach (var level in new[] { FeatureLevel.First, FeatureLevel.Times, FeatureLevel.Latest })
+        {
+            older = level;
+            foreach (var name in names) await cluster.StartAsync(name);
+            await cluster.ReadyAsync(names);
+            await Poll.UntilAsync("all have raised it", () => cluster.Disks.Values.All(disk => disk.Level >= level));
+            var key = Key.From($"k{level}");
+            await cluster.SetAsync("B", key.Text, "v");
+            await Poll.UntilAsync("B has stored it", () => cluster.Disks["B"].Read(key)?.Entry?.Value is not null);
 
-        old = null;
-        foreach (var name in new[] { "A", "B", "C" }) await cluster.StopAsync(name);
-        foreach (var name in new[] { "A", "B", "C" }) await cluster.StartAsync(name);
-        await Poll.UntilAsync(
-            "all have raised it", () => cluster.Disks.Values.All(disk => disk.Level == FeatureLevel.Latest));
-        await cluster.ReadyAsync("A", "B", "C");
-        await cluster.SetAsync("B", "k", "new");
-        await Poll.UntilAsync("B has the times", () => cluster.Disks["B"].Read(Key.From("k"))?.Entry?.Level == 2);
-        Assert.Equal("new", await cluster.GetAsync("C", "k"));
+            Assert.Equal(Math.Min(level, FeatureLevel.Times), cluster.Disks["B"].Read(key)!.Entry!.Level);
+            Assert.All(cluster.Disks.Values, disk => Assert.Equal(level, disk.Level));
+            Assert.Equal("v", await cluster.GetAsync("C", "k1"));
+            foreach (var name in names) await cluster.StopAsync(name);
+        }
     }
 
     [Fact]
