@@ -46,7 +46,7 @@ internal sealed class WatchPages(StoreEngine engine)
                 next = all.MoveNextAsync().AsTask();
                 // A snapshot makes progress only from one of its own pages to the next.
                 if (page.Count > 0 && !next.IsCompleted && !WatchHub.IsInSnapshot(page[^1].Token)) break;
-                if (!await next) return page.Count > 0 ? Page() : new() { Unavailable = "It stops." };
+                if (!await next) return page.Count > 0 ? Page() : new() { Unavailable = "It ended the watch." };
                 page.Add(KeyEvent.From(all.Current, ask.WithValues));
                 bytes += page[^1].Value?.Length ?? 0;
             }

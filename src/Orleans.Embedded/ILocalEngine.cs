@@ -12,4 +12,7 @@ internal interface ILocalEngine
 
     /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
     bool IsStranded { get; }
+
+    /// <summary>The node has stopped, or is about to.</summary>
+    bool IsClosed => false;
 }

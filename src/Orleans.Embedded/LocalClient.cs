@@ -207,29 +207,36 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             : transaction.Failed(ended.Result, ended.RefusedAt, ended.Succeeded));
     }
 
-    /// <summary>Ends with the node: there is no other one to resume at.</summary>
+    /// <summary>There is no other node to resume at, so it waits for this one, and ends with it.</summary>
     private async IAsyncEnumerable<StoreEvent> EventsAsync(
         string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var delivered = options.History ? new DeliveredRevisions() : null;
+        var connection = new WatchConnection(options);
         for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot) { History = options.History }; ;)
         {
             switch ((await node.Engine.WatchAsync(_caller, query, cancellationToken).ConfigureAwait(false)).OrThrow())
             {
                 case WatchOpening.Opened(var events):
+                    if (connection.Note(failure: null) is { } back) yield return back;
                     await foreach (var e in events.WithCancellation(cancellationToken).ConfigureAwait(false))
+                    {
+                        query = query with { Token = e.Token };
                         if (EventOf(e, options.Values) is { } found && delivered?.IsNew(found) is not false)
                             yield return options.History ? found with { Time = e.Time } : found;
-                    throw new StoreUnavailableException("The replica of this silo has stopped.");
+                    }
+                    break;
                 case WatchOpening.Gone(var reason):
                     query = query with { Token = null, Snapshot = true };
                     delivered?.Clear();
                     yield return new StoreEvent.Resync(reason, null);
-                    break;
-                default:
-                    await Task.Delay(WatchPause, time, cancellationToken).ConfigureAwait(false);
+                    continue;
+                case WatchOpening.Unavailable(var reason):
+                    if (connection.Note(reason) is { } lost) yield return lost;
                     break;
             }
+            await Task.Delay(WatchPause, time, cancellationToken).ConfigureAwait(false);
+            if (node.IsClosed) throw new StoreUnavailableException("The replica of this silo has stopped.");
         }
     }
 

@@ -57,7 +57,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         Operations = new(Cluster, Replica, _links, quorum, Owners);
         Store = new(Cluster, Replica, Operations);
         SystemKeys = new(Cluster, quorum);
-        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, log);
+        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled, log);
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;
         _background = new(
@@ -222,6 +222,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     }
 
     private bool HasNoMajorityRoom() => Cluster.Refusals.NoRoom is not null;
+
+    private bool IsStalled() => !_health.HasMajority || _commits.HangsFor is not null;
 
     private void OnSwitched()
     {

@@ -31,7 +31,7 @@ public abstract record WatchOpening
     }
 
     /// <summary>The watch is established.</summary>
-    /// <param name="Events">May be enumerated once. It ends when the node stops: resume at another node.</param>
+    /// <param name="Events">May be enumerated once. It ends when the node stops or stalls: resume elsewhere.</param>
     public sealed record Opened(IAsyncEnumerable<WatchEvent> Events) : WatchOpening;
 
     /// <summary>The token belongs to another cluster, or cannot be read: start again without it.</summary>

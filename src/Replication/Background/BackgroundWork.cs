@@ -130,6 +130,7 @@ internal sealed class BackgroundWork
             _commits.Report();
             CatchUp.Tick();
             _retries.Tick();
+            _watches.Tick();
             _cluster.RefreshPolicies();
             _replica.Snapshots.Tick();
             Clocks.Report();

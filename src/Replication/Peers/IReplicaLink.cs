@@ -28,6 +28,9 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>
     bool IsFilling => false;
 
+    /// <summary>What the peer has reported last; null: nothing.</summary>
+    PeerStatus? Status => null;
+
     /// <summary>What was last seen of the history policies there, while it had a vote; null: nothing.</summary>
     PolicyReport? Policies => null;
 

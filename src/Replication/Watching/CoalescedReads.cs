@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 
@@ -166,6 +168,29 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
             if (await store.ReadEntryByProposingAsync(key) is { } written) return written.Entry;
             await PauseAsync(LongPause, cancellation);
         }
+    }
+
+    /// <summary>
+    /// Returns once a majority has accepted the ballot of a peer's row or a higher one, or the peer has dropped the
+    /// row. No read that begins afterward shows an older entry (rule R142).
+    /// </summary>
+    public async Task SettleAsync(IReplicaLink peer, ChangedKey changed, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var ask = new PeerRequest.Ballots([changed.Key]) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+            foreach (var pause in Pauses)
+            {
+                if (await Majority.AskAsync(cluster, ask, IfReached, cluster.Clock.RoundEnd) is not null) return;
+                if (await peer.AskAsync(ask, cluster) is PeerReply.Ballots held && IfReached(held) is null) return;
+                await PauseAsync(pause, cancellation);
+            }
+            if (await store.ReadEntryByProposingAsync(changed.Key) is not null) return;
+            await PauseAsync(LongPause, cancellation);
+        }
+
+        PeerReply? IfReached(PeerReply reply) =>
+            reply is PeerReply.Ballots { Held: [var held] } && held.Accepted >= changed.Accepted ? reply : null;
     }
 
     /// <summary>

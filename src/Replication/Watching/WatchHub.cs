@@ -10,28 +10,36 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>The watches of a node, based on its own replica.</summary>
 public sealed class WatchHub : IWatchable, IDisposable
 {
+    /// <summary>Ticks for which a node may be stalled before its watches end. A shorter stall delays them.</summary>
+    private const int Patience = 3;
+
     private readonly Replica _replica;
     private readonly ClusterContext _cluster;
     private readonly Func<ClusterConfiguration?> _configuration;
+    private readonly Func<bool> _isStalled;
     private readonly CancellationTokenSource _stop = new();
     private readonly ChangeFeed _feed;
     private readonly CoalescedReads _reads;
     private readonly WatchContext _context;
-    private CancellationTokenSource _vote = new();
+    private CancellationTokenSource _interruption = new();
     private int _watchers;
+    private volatile int _stalledTicks;
 
     /// <param name="configuration">
     /// The configuration of the cluster; null while this node has no vote, or is filling.
     /// </param>
+    /// <param name="isStalled">Whether no change can arrive: there is no majority, or the disk hangs.</param>
     internal WatchHub(
         Replica replica, NodeOperations operations, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
-        ILogger log)
+        Func<bool> isStalled, ILogger log)
     {
         (_replica, _cluster, _configuration) = (replica, cluster, configuration);
+        _isStalled = isStalled;
         var settling = new SettlingReader(operations.Quorum, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
         _feed = new(replica, cluster, CatchUpProgress, log);
-        _context = new(replica, cluster, _feed, _reads, operations.Lister);
+        var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);
+        _context = new(replica, cluster, _feed, peers, _reads, operations.Lister);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
@@ -52,13 +60,23 @@ public sealed class WatchHub : IWatchable, IDisposable
     internal Task EndAsync() => _stop.CancelAsync();
 
     /// <summary>Ends the open watches when the replica has lost its vote: it no longer sees every change.</summary>
-    internal void Interrupt() => _ = Interlocked.Exchange(ref _vote, new()).CancelAsync();
+    internal void Interrupt() => _ = Interlocked.Exchange(ref _interruption, new()).CancelAsync();
+
+    /// <summary>
+    /// Called once a second. Ends the watches of a stalled node: their heartbeats would keep clients from resuming at
+    /// another one (rule R143).
+    /// </summary>
+    internal void Tick()
+    {
+        _stalledTicks = _isStalled() ? _stalledTicks + 1 : 0;
+        if (_stalledTicks > Patience) Interlocked.Exchange(ref _interruption, new()).Cancel();
+    }
 
     public void Dispose()
     {
         _reads.Dispose();
         _stop.Dispose();
-        _vote.Dispose();
+        _interruption.Dispose();
     }
 
     private WatchOpening Open(WatchQuery query)
@@ -68,6 +86,8 @@ public sealed class WatchHub : IWatchable, IDisposable
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
         if (_cluster.Replicas.LacksMajority)
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
+        if (_stalledTicks > Patience && _isStalled())
+            return new WatchOpening.Unavailable($"{_cluster.Self} reaches too few voters, or its disk hangs.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");
         if (query.Token is null) return new WatchOpening.Opened(EnumerateAsync(query, null, null));
@@ -95,7 +115,8 @@ public sealed class WatchHub : IWatchable, IDisposable
         WatchQuery query, WatchToken? from, string? resync,
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, _vote.Token, cancellation);
+        using var ended =
+            CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, _interruption.Token, cancellation);
         if (_configuration() is not { } configuration) yield break; // it has lost its vote since it was opened
         Interlocked.Increment(ref _watchers);
         _feed.Add();
@@ -123,7 +144,7 @@ public sealed class WatchHub : IWatchable, IDisposable
             snapshot ? "" : null);
     }
 
-    /// <returns>False when this node is stopping; clients then resume at another node.</returns>
+    /// <returns>False when this node has ended the watch; clients then resume at another node.</returns>
     private async ValueTask<bool> NextAsync(
         IAsyncEnumerator<WatchEvent> events, CancellationToken cancellation)
     {
@@ -139,6 +160,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             cancellation.ThrowIfCancellationRequested();
+            await Task.Yield(); // the code of an embedded client must not run on the thread that ends all watches
             return false;
         }
     }

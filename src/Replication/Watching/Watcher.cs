@@ -36,6 +36,12 @@ internal sealed class Watcher
     private const int RetryPause = 100;
     private const int ReleasePause = 10;
 
+    /// <summary>The longest wait for the feed, in milliseconds: it does not report that the disk is full.</summary>
+    private const int LongestWait = 1000;
+
+    /// <summary>The last changes of a replica that a new watch settles: more than are ever in flight.</summary>
+    private const int Newest = 512;
+
     private readonly WatchContext _context;
     private readonly string _prefix;
     private readonly int _heartbeat;
@@ -78,6 +84,7 @@ internal sealed class Watcher
     public async IAsyncEnumerable<WatchEvent> RunAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
+        if (_isNew) await SkipToNewestOfPeersAsync(cancellation);
         if (_isNew && _token.After is null)
         {
             await SettleNewestAsync(cancellation);
@@ -85,7 +92,11 @@ internal sealed class Watcher
         }
         while (true)
         {
-            if (_resync is { } reason) yield return Resync(reason);
+            if (_resync is { } reason)
+            {
+                yield return Resync(reason);
+                await SkipToNewestOfPeersAsync(cancellation);
+            }
             if (_token.After is not null)
             {
                 await foreach (var existing in SnapshotAsync(cancellation)) yield return existing;
@@ -103,7 +114,6 @@ internal sealed class Watcher
     /// </summary>
     private async Task SettleNewestAsync(CancellationToken cancellation)
     {
-        const int Newest = 512; // more than are ever in flight
         var newest = _context.Store.Changes(Math.Max(0, Position - Newest), Newest)
             .Where(changed => IsWanted(changed.Key))
             .Select(changed => changed.Key).ToArray();
@@ -116,6 +126,20 @@ internal sealed class Watcher
                 // A snapshot has yet to deliver it.
                 if (entry is not null && _token.After is null) _trail?.Skip(key, entry.Revision);
             }
+        }
+    }
+
+    /// <summary>
+    /// The catch-up of a full replica stands still, so a new watch would repeat all changes since the disk filled up.
+    /// </summary>
+    private async Task SkipToNewestOfPeersAsync(CancellationToken cancellation)
+    {
+        foreach (var peer in _context.Peers.Needed)
+        {
+            var since = Math.Max(_token.Positions[peer.Node], (peer.Status?.LastChange ?? 0) - Newest);
+            if (await _context.Peers.ReadAsync(peer, since, _token.ConfigurationEpoch) is not { } page) continue;
+            foreach (var chunk in WantedIn(page).Chunk(ReadAhead)) await SettleAsync(page, chunk, cancellation);
+            Advance(peer, page.End);
         }
     }
 
@@ -230,9 +254,82 @@ internal sealed class Watcher
         {
             var rest = _heartbeat - (Cluster.Clock.Now - _lastEventAt);
             if (rest <= 0) yield return NewEvent(WatchKind.Idle);
-            else await foreach (var change in NextAsync(TimeSpan.FromMilliseconds(rest), cancellation))
-                yield return change;
+            else await foreach (var change in NextWithin(Math.Min(rest, LongestWait))) yield return change;
         }
+
+        IAsyncEnumerable<WatchEvent> NextWithin(long milliseconds) => _context.Peers.Needed is [_, ..] peers
+            ? NextWithPeersAsync(peers, cancellation)
+            : NextAsync(TimeSpan.FromMilliseconds(milliseconds), cancellation);
+    }
+
+    /// <summary>Delivers the next changes of each peer and of this replica, which is full (rule R142).</summary>
+    private async IAsyncEnumerable<WatchEvent> NextWithPeersAsync(
+        IReplicaLink[] peers, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (_token.ConfigurationEpoch != Cluster.Terms.ConfigurationEpoch)
+        {
+            _token = _token with { ConfigurationEpoch = Cluster.Terms.ConfigurationEpoch };
+            _resync = "The voters of the cluster have changed while the disk of this node was full.";
+            yield break;
+        }
+        var pages = peers.Select(peer => _context.Peers.Poll(peer, _token)).OfType<PeerPage>().ToArray();
+        foreach (var page in pages.TakeWhile(_ => _resync is null))
+            await foreach (var change in DeliverAsync(page, cancellation))
+                yield return change;
+        if (_resync is not null) yield break;
+        await foreach (var change in NextAsync(TimeSpan.Zero, cancellation)) yield return change;
+        if (pages.Length == 0) await Task.Delay(TimeSpan.FromMilliseconds(PeerFeeds.Pause), Cluster.Time, cancellation);
+    }
+
+    /// <summary>
+    /// A peer does not say which deletions it has erased. But this replica has stored each of them (rule R28), so its
+    /// own changes come first wherever one may be missing.
+    /// </summary>
+    private async IAsyncEnumerable<WatchEvent> DeliverAsync(
+        PeerPage page, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var own in UpToAsync(page.OwnChange, cancellation)) yield return own;
+        if (_resync is not null) yield break;
+        // All peers name the same keys: in short turns, a repetition comes while the key is still remembered.
+        var wanted = WantedIn(page).Take(MaxReadAhead).ToArray();
+        foreach (var chunk in wanted.Chunk(ReadAhead))
+        {
+            var ticket = await SettleAsync(page, chunk, cancellation);
+            foreach (var changed in chunk) _context.Reads.Prefetch(changed.Key, 0, ticket);
+            foreach (var (change, key, _, _) in chunk)
+            {
+                if (await _context.Reads.ReadAsync(key, 0, ticket, cancellation) is not { IsBlank: false } entry)
+                {
+                    await foreach (var own in UpToAsync(_context.Store.LastChange, cancellation)) yield return own;
+                    if (_resync is not null) yield break;
+                    continue;
+                }
+                if (await ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
+                foreach (var revision in RevisionsOf(key, entry, after: null)) yield return revision;
+                Advance(page.Peer, change);
+                if (MustDeliver(key, entry)) yield return NewEvent(key, entry);
+            }
+        }
+        Advance(page.Peer, wanted.Length < MaxReadAhead ? page.End : wanted[^1].Change);
+    }
+
+    /// <summary>Delivers the changes of this replica up to a number, or finds that a resync is needed.</summary>
+    private async IAsyncEnumerable<WatchEvent> UpToAsync(
+        long change, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var wait = 0; Position < change && _resync is null; wait = PeerFeeds.Pause)
+            await foreach (var own in NextAsync(TimeSpan.FromMilliseconds(wait), cancellation))
+                yield return own;
+    }
+
+    private IEnumerable<ChangedKey> WantedIn(PeerPage page) => page.Changes.Where(changed =>
+        changed.Change > _token.Positions[page.Peer.Node] && !changed.Accepted.IsNone && IsWanted(changed.Key));
+
+    /// <returns>The ticket after which their keys may be read.</returns>
+    private async Task<long> SettleAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)
+    {
+        var settling = Task.WhenAll(changes.Select(changed => _context.Peers.SettleAsync(page, changed)));
+        return Math.Max(_staleUpTo, (await settling.WaitAsync(cancellation)).Max());
     }
 
     /// <summary>Delivers the next page of changes after the position, or finds that a resync is needed.</summary>
@@ -312,6 +409,13 @@ internal sealed class Watcher
         if (!ReferenceEquals(positions, _token.Positions)) _token = _token with { Positions = positions };
     }
 
+    /// <summary>Everything that the peer has stored up to this change number has been delivered.</summary>
+    private void Advance(IReplicaLink peer, long change)
+    {
+        if (change > _token.Positions[peer.Node])
+            _token = _token with { Positions = _token.Positions.With(peer.Node, change) };
+    }
+
     /// <returns>The clear to deliver before an entry of this clear epoch; null when it was delivered.</returns>
     private async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
@@ -349,7 +453,7 @@ internal sealed class Watcher
 
 /// <summary>What the watchers of a node share.</summary>
 internal sealed record WatchContext(
-    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, CoalescedReads Reads, KeyLister Lister)
+    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister)
 {
     public IAcceptorStore Store => Replica.Store;
 
