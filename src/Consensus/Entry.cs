@@ -53,6 +53,9 @@ public sealed record Entry(
     /// </summary>
     public bool IsVacant => IsTombstone && Lock is null && !HasPast;
 
+    /// <summary>A vacant tombstone without a large returned value (rule R66): a full disk stores it.</summary>
+    public bool IsBare => IsVacant && Applied.Bytes <= Batch.IdBytes;
+
     /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
     public bool IsBlank => IsTombstone && Applied.Count == 0;
 
@@ -90,6 +93,9 @@ public sealed record Entry(
 
     /// <summary>How far back its ids reach.</summary>
     internal IdHorizon Horizon => new(Since, new(SinceTime));
+
+    /// <summary>For a transaction, which needs only the policy: a thousand histories could take a gigabyte.</summary>
+    public Entry WithoutPast() => HasPast ? this with { History = History! with { Past = PastRevisions.None } } : this;
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 

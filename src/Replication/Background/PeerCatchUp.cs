@@ -44,7 +44,7 @@ internal sealed class PeerCatchUp(
     private volatile bool _isSkipping;
     private long _position;
 
-    /// <summary>Bytes of the values fetched since they were counted last.</summary>
+    /// <summary>Bytes of the entries fetched since they were counted last.</summary>
     private long _fetchedBytes;
 
     /// <summary>The last change of the peer when the current round of a copy began.</summary>
@@ -349,7 +349,7 @@ internal sealed class PeerCatchUp(
     private async Task<bool?> TryStoreAsync(Key key, Reply.ReadAnswer held)
     {
         if (held is not (var accepted, { } entry)) return true;
-        Interlocked.Add(ref _fetchedBytes, entry.Value?.Bytes.Length ?? 0);
+        Interlocked.Add(ref _fetchedBytes, entry.Bytes);
         var reply = await HandleAsync(new Request.Accept(key, entry.Epoch, accepted, entry));
         // The repair must propose above the promise, or this replica would refuse its accept as well.
         if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
@@ -358,7 +358,7 @@ internal sealed class PeerCatchUp(
             Reply.Acceptance or Reply.StaleEpoch => true,
             Reply.Rejected => Held(key) >= accepted ? true : null,
             // A delete must not be skipped: it may be what makes room.
-            Reply.Unreachable { IsDiskFull: true } when !entry.IsVacant => _isSkipping = true,
+            Reply.Unreachable { IsDiskFull: true } when !entry.IsBare => _isSkipping = true,
             _ => false,
         };
     }

@@ -104,7 +104,7 @@ internal sealed class SortedCopy(
     private Task RestAsync(
         CatchUpPace.Step step, int examined, List<Request.Accept> fetched, CancellationToken cancellation)
     {
-        var bytes = fetched.Sum(row => (long)(row.Entry.Value?.Bytes.Length ?? 0));
+        var bytes = fetched.Sum(row => (long)row.Entry.Bytes);
         var pause = pace.After(step) + pace.After(examined, fetched.Count, bytes, factor: 1);
         return pause == 0 ? Task.CompletedTask : cluster.Clock.PauseAsync(pause, cancellation);
     }

@@ -2,6 +2,7 @@ using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -38,7 +39,7 @@ public sealed class NodeStore : INodeStore
         try
         {
             return result = consistency == Consistency.Local
-                ? _parts.Quorum.ReadLocal(key)
+                ? await ReadLocalAsync(key, cancellationToken)
                 : await _parts.Reads.GetAsync(key, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
         }
         finally
@@ -131,6 +132,19 @@ public sealed class NodeStore : INodeStore
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
         new(_parts.Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));
+
+    /// <summary>
+    /// A full replica stays behind until it has room, and may hold a value that was purged long ago. So it answers
+    /// alone only if no majority does (rule R111).
+    /// </summary>
+    private async ValueTask<ReadResult> ReadLocalAsync(Key key, CancellationToken cancellation)
+    {
+        if (_replica.Store.Room < DiskRoom.Full || !_cluster.Replicas.ReachesMajority)
+            return _parts.Quorum.ReadLocal(key);
+        var read = await _parts.Reads.GetAsync(key, _cluster.Clock.RoundEnd).WaitAsync(cancellation);
+        if (read is ReadResult.Found found) return found with { Confirmed = false };
+        return read is ReadResult.Unavailable ? _parts.Quorum.ReadLocal(key) : read;
+    }
 
     private async ValueTask<WriteResult> ClearAsync(
         long revisionFloor, long? epoch, CancellationToken cancellationToken)

@@ -391,8 +391,16 @@ public sealed class Replica : IDisposable
         if (entry.Lock is not null && entry.Lock != row?.Entry?.Lock && !isNeeded) return DiskRoom.Full;
         if (row?.Entry?.Epoch == entry.Epoch && row.Entry.Revision == entry.Revision) return null;
         var isBegun = row?.Entry?.Lock is not null || isNeeded;
-        return entry.IsTombstone || isBegun ? DiskRoom.Exhausted : DiskRoom.Full;
+        return AddsNoValue(entry, row?.Entry) || isBegun ? DiskRoom.Exhausted : DiskRoom.Full;
     }
+
+    /// <summary>
+    /// A tombstone can carry values that this replica has refused, in its history or as the result of a getdel. One
+    /// that directly follows the stored entry carries only what that had.
+    /// </summary>
+    private static bool AddsNoValue(Entry entry, Entry? stored) =>
+        entry.IsBare || entry.Bytes < stored?.Bytes
+        || (entry.IsTombstone && stored is { IsTombstone: false } && entry.Revision == stored.Revision + 1);
 
     /// <summary>
     /// On a full disk the revision of the row decides whether an accept is refused, so it is read. So is the row of a

@@ -47,13 +47,16 @@ internal static class PolicyRounds
         if (cluster.Policies.IsOutdated && cluster.Node.HasVote) _ = cluster.ReadPoliciesAsync(cluster.Clock.Deadline);
     }
 
-    /// <summary>A delete must free space on full disks, so there it keeps nothing (rule R135).</summary>
+    /// <summary>
+    /// A delete must free space on full disks, so there it keeps nothing (rule R135). A disk whose node is down for a
+    /// moment is not full.
+    /// </summary>
     private static Change Covered(ClusterContext cluster, PolicyTable table, Key key, Change change)
     {
         if (table.Version == 0) return change;
         var policy = table.RuleOf(key);
         var needsRoom = policy.Keeps && change is { IsDelete: true, ConcernsHistory: false };
-        return needsRoom && cluster.Refusals.NoRoom is not null
+        return needsRoom && !cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.HasRoom))
             ? change with { Policy = policy, DropsHistory = HistoryCut.FullDisk }
             : change with { Policy = policy };
     }
