@@ -55,6 +55,12 @@ public sealed record TransactionPlan(
 
     /// <summary>The most bytes that the values of its keys may have together.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
+
+    /// <summary>
+    /// The most bytes that its keys may hold with their histories and ids, if it locks them. Each lock carries its
+    /// whole entry, and a stream to a peer drops messages once 32 MiB wait.
+    /// </summary>
+    public long MaxLockedBytes => Math.Min(MaxReadBytes, int.MaxValue) + (8 * Limits.ValueBytes);
 }
 
 /// <summary>How a transaction gets along with others that want its keys.</summary>

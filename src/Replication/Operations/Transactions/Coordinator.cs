@@ -58,12 +58,17 @@ internal sealed class Coordinator(
 
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
     {
-        if (plan.Keys.Count > Limits.TransactionKeys && HoldsTooMuch(plan)) return TransactionRules.TooMuchRead(plan);
+        // An earlier attempt may be what has made the keys too large (rule R109).
+        if (plan.MayWrite.Count > 0 && RefusalOfSize(plan) is { } tooLarge)
+            return (stamp.IsRetry ? await _instant.TryAsync(plan, stamp, deadline) : null) ?? tooLarge;
         if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
         // A lock may know more: it finds out whether a key without an entry can have lost ids.
-        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown) return read;
+        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown)
+            return read is WriteResult.NotApplied && cluster.Replicas.ReachesMajority
+                ? RefusalOfSize(plan) ?? read // large histories are the likely reason why it ran out of time
+                : read;
         if (plan.Sharing == Sharing.Optional) return Starved;
-        return await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+        return RefusalOfSize(plan) ?? await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 
     /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
@@ -98,13 +103,23 @@ internal sealed class Coordinator(
     private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
 
     /// <summary>Each lock carries its whole entry, so a thousand could load a gigabyte before one answers.</summary>
-    private bool HoldsTooMuch(TransactionPlan plan)
+    /// <returns>Null if the keys are small enough in this node's replica, or too few to be worth reading.</returns>
+    private WriteResult? RefusalOfSize(TransactionPlan plan)
     {
-        var bytes = 0L;
-        return plan.MayWrite.Count > 0 && plan.Keys.Any(key =>
-            replica.TryReadRow(key, out var row) && row?.Entry is { Value: { } value } entry
-            && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch) && !cluster.StoreTime.IsDue(entry)
-            && (bytes += value.Bytes.Length) > plan.MaxReadBytes);
+        if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
+        var (values, bytes) = (0L, 0L);
+        foreach (var key in plan.Keys)
+        {
+            if (!replica.TryReadRow(key, out var row) || row?.Entry is not { } entry) continue;
+            if (entry.Epoch != ClearEpochs.Of(key, cluster.Terms.Epoch)) continue;
+            // An overdue value expires before it is locked, and stays only in a history.
+            var isDue = cluster.StoreTime.IsDue(entry);
+            if (!isDue) values += entry.Value?.Bytes.Length ?? 0;
+            if (!isDue || entry.History is not null) bytes += entry.Bytes;
+            if (values > plan.MaxReadBytes) return TransactionRules.TooMuchRead(plan);
+            if (bytes > plan.MaxLockedBytes) return TransactionRules.TooMuchLocked(plan);
+        }
+        return null;
     }
 
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>

@@ -20,7 +20,8 @@ internal sealed class GroupExecution(
     private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private int _missing = group.Keys.Count;
-    private long _bytes;
+    private long _valueBytes;
+    private long _entryBytes;
     private ExecutionEnd _end = ExecutionEnd.Aborted;
 
     private TransactionPlan First => group.Members[0].Plan;
@@ -93,13 +94,13 @@ internal sealed class GroupExecution(
         var proposed = await owners.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
         if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
             _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
-        else if (Interlocked.Add(ref _bytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
+        else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
+        else if (Interlocked.Add(ref _entryBytes, entry.Bytes) > First.MaxLockedBytes)
+            _locked.TrySetResult(new(TransactionRules.TooMuchLocked(First), ExecutionEnd.Aborted));
         else
         {
-            // A decision needs only the policy, and a thousand histories could take a gigabyte.
-            _entries[index] =
-                entry.HasPast ? entry with { History = entry.History! with { Past = PastRevisions.None } } : entry;
+            _entries[index] = entry.WithoutPast();
             if (Interlocked.Decrement(ref _missing) == 0) _locked.TrySetResult(null);
         }
         return proposed with { Entry = null };

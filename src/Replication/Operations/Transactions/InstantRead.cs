@@ -103,7 +103,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwa
     /// <returns>Null if this replica no longer has that ballot.</returns>
     private ProvenEntry? ReadRow(Key key, Ballot accepted, long epoch) =>
         accepted.IsNone ? new(null) { Epoch = epoch }
-        : replica.TryReadRow(key, out var row) && row?.Holds(accepted, epoch) is true ? new(row.Entry)
+        : replica.TryReadRow(key, out var row) && row?.Holds(accepted, epoch) is true ? new(row.Entry?.WithoutPast())
         : null;
 
     /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
@@ -114,7 +114,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwa
         {
             read ??= await ChosenAsync(key, deadline);
             if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
-            if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
+            if (read?.Entry is not { } entry) return read;
+            if (!cluster.StoreTime.IsDue(entry)) return entry.HasPast ? new(entry.WithoutPast()) : read;
             if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;

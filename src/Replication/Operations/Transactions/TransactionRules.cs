@@ -17,6 +17,10 @@ public static class TransactionRules
         $"The keys of a transaction may hold at most {plan.MaxReadBytes:N0} bytes together: use fewer keys. "
         + "Nothing was changed.");
 
+    public static WriteResult TooMuchLocked(TransactionPlan plan) => new WriteResult.TooLong(
+        $"The keys of a transaction may hold at most {plan.MaxLockedBytes:N0} bytes together, including their "
+        + "histories and the values kept for retries: use fewer keys, or shorten their history. Nothing was changed.");
+
     public static KeyState[] States(Entry[] entries) => Array.ConvertAll(entries, entry => StateOf(entry, entry.Epoch));
 
     public static KeyState StateOf(Entry? entry, long epoch) => new(
