@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace OrleansKv.Engine;
 
 /// <summary>
@@ -8,6 +10,9 @@ namespace OrleansKv.Engine;
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
 public sealed class KeyEditor(StoreEngine engine)
 {
+    /// <summary>Transactions of one key with a history at a time: a group that commits, and the next.</summary>
+    private const int SideBySide = 2 * Limits.BatchChanges;
+
     /// <summary>After this time no further edit is applied to a draft: others may be waiting for its lock.</summary>
     private static readonly TimeSpan DraftTime = TimeSpan.FromMilliseconds(50);
 
@@ -62,11 +67,19 @@ public sealed class KeyEditor(StoreEngine engine)
         /// <summary>The edits of the attempt in progress.</summary>
         private List<Edit> _attempt = [];
 
+        /// <summary>Other edits run beside these, so a compare-and-set would lose.</summary>
+        private bool IsContended { get; init; }
+
         public async Task RunAsync(List<Edit> edits)
         {
-            var (together, mayLock, hasLost) = (EngineLimits.EditsTogether, engine.HasTransactions, false);
-            while ((_attempt = [.. edits.Where(IsWaiting).Take(Room(edits, together))]) is [{ Caller: var caller }, ..])
+            var (together, mayLock, hasLost) = (EngineLimits.EditsTogether, engine.HasTransactions, IsContended);
+            while ((_attempt = [.. edits.Where(IsWaiting).Take(together)]) is [{ Caller: var caller }, ..])
             {
+                if (_attempt.Count > 1 && engine.MayKeepHistory(caller, key))
+                {
+                    await RunEachAsync(new(_attempt), mayLock ? SideBySide : 1);
+                    continue;
+                }
                 var locks = hasLost && mayLock;
                 var ended = await (locks ? LockAsync(caller) : CompareAndSetAsync(engine, caller, key, Apply));
                 if (ended.Value is WriteResult.ConditionFailed)
@@ -91,9 +104,16 @@ public sealed class KeyEditor(StoreEngine engine)
             return !edit.Task.IsCompleted;
         }
 
-        /// <summary>Edits that share a draft make one revision, but a history must have the value of each.</summary>
-        private int Room(List<Edit> edits, int together) =>
-            edits.Count > 1 && engine.MayKeepHistory(edits[0].Caller, key) ? 1 : together;
+        /// <summary>
+        /// Edits that share a draft make one revision, but a history must have the value of each. So each is a
+        /// transaction, and the node commits them in groups (rule R112).
+        /// </summary>
+        private Task RunEachAsync(ConcurrentQueue<Edit> edits, int atOnce) =>
+            Task.WhenAll(Enumerable.Range(0, atOnce).Select(async _ =>
+            {
+                var single = new BusyKey(engine, key, () => []) { IsContended = true };
+                while (edits.TryDequeue(out var edit)) await single.RunAsync([edit]);
+            }));
 
         private ValueTask<Result<WriteResult>> LockAsync(Caller caller) =>
             engine.EditTogetherAsync(caller, [key], OnlyKey, (drafts, _) =>
