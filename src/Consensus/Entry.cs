@@ -53,6 +53,9 @@ public sealed record Entry(
     /// </summary>
     public bool IsVacant => IsTombstone && Lock is null && !HasPast;
 
+    /// <summary>A deleted key that only a listing of histories has to find (rule R144).</summary>
+    public bool IsOnlyHistory => IsTombstone && Lock is null && HasPast;
+
     /// <summary>A vacant tombstone without a large returned value (rule R66): a full disk stores it.</summary>
     public bool IsBare => IsVacant && Applied.Bytes <= Batch.IdBytes;
 

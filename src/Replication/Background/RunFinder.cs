@@ -60,14 +60,15 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
         while (!cancellation.IsCancellationRequested)
         {
             runs.BeginProof();
-            var request = new PeerRequest.Rows(keys, Values: 1);
+            var request = new PeerRequest.Rows(keys, Values: 1) { SkipsHistories = true };
             var page = replica.TryRead(store => ReplicaScan.Rows(store, runs, request, DeletedRuns.LongestRun));
             if (page is null) return;
             var span = keys.Span.UpTo(page.End, keys.Descending);
             var deleted = page.Keys.Where(row => !row.HasValue).Select(row => row.Key).ToList();
             if (deleted.Count < runs.ShortestRun && !runs.Touches(span)) return;
-            var absent = await _scan.ProveAbsentAsync(deleted);
-            runs.EndProof(span, deleted, page.Keys.Select(row => row.Key).Where(key => !absent.Contains(key)));
+            var (absent, histories) = await _scan.ProveAbsentAsync(deleted);
+            var unproven = page.Keys.Select(row => row.Key).Where(key => !absent.Contains(key));
+            runs.EndProof(span, deleted, unproven, hasHistories: histories.Count > 0);
             if (page.End is not { } end || deleted.Count < page.Keys.Count) return;
             if (absent.Count == 0 && deleted.Count > 0) return; // the other replicas are behind, or do not answer
             keys = keys with { Span = keys.Span.Beyond(end, keys.Descending) };

@@ -61,7 +61,7 @@ internal sealed class DeletedRuns
             _storing.Clear();
             foreach (var (key, row) in batch.Rows)
             {
-                if (row?.Entry is not { IsVacant: true }) continue;
+                if (row?.Entry is not { IsTombstone: true, Lock: null }) continue;
                 _lastDeleted = key;
                 if (++_deleted % (2 * ShortestRun) == 0) Hint(key);
             }
@@ -98,7 +98,8 @@ internal sealed class DeletedRuns
     /// <summary>Adds a span, except for keys that have got a value since the proof began.</summary>
     /// <param name="rows">The rows in it that are in no run yet.</param>
     /// <param name="unproven">The rows that must not be skipped.</param>
-    public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven)
+    /// <param name="hasHistories">Some of the rows keep a history (rule R144).</param>
+    public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven, bool hasHistories = false)
     {
         lock (_gate)
         {
@@ -108,10 +109,10 @@ internal sealed class DeletedRuns
             var rest = span;
             foreach (var hole in holes)
             {
-                Cover(rest.UpTo(hole, descending: false), rows);
+                Cover(rest.UpTo(hole, descending: false), rows, hasHistories);
                 rest = rest.After(hole, descending: false);
             }
-            Cover(rest, rows);
+            Cover(rest, rows, hasHistories);
             if (_runs.Count <= MaxRuns) return;
             var oldest = _runs.Select(run => run.Added).Order().ElementAt(MaxRuns / 4);
             _runs.RemoveAll(run => run.Added <= oldest);
@@ -135,37 +136,50 @@ internal sealed class DeletedRuns
         }
     }
 
-    /// <summary>The first part of a span that is in no run; empty if there is none.</summary>
-    public KeySpan FirstGap(KeySpan span, bool descending)
+    /// <summary>Whether a run with histories overlaps the span.</summary>
+    public bool HasHistoriesIn(KeySpan span)
     {
-        lock (_gate) return descending ? HighestGap(span) : LowestGap(span);
+        lock (_gate)
+            return _runs.Skip(EndingAbove(span.From)).TakeWhile(run => KeySpan.IsBelow(run.Span.From, span.To))
+                .Any(run => run.HasHistories);
     }
 
-    private KeySpan LowestGap(KeySpan span)
+    /// <summary>The first part of a span that a scan must read; empty if there is none.</summary>
+    /// <param name="skipsHistories">Runs with histories are skipped too (rule R144).</param>
+    public KeySpan FirstGap(KeySpan span, bool descending, bool skipsHistories = false)
+    {
+        lock (_gate) return descending ? HighestGap(span, skipsHistories) : LowestGap(span, skipsHistories);
+    }
+
+    private KeySpan LowestGap(KeySpan span, bool skipsHistories = true)
     {
         var (from, next) = (span.From, EndingAbove(span.From));
         for (; next < _runs.Count && !KeySpan.IsBelow(from, _runs[next].Span.From); next++)
         {
+            if (_runs[next].HasHistories && !skipsHistories) return span.Within(_runs[next].Span);
             if (_runs[next].Span.To is not { } end) return new(from, from);
             from = end;
         }
         return span.Within(new(from, next < _runs.Count ? _runs[next].Span.From : null));
     }
 
-    private KeySpan HighestGap(KeySpan span)
+    private KeySpan HighestGap(KeySpan span, bool skipsHistories)
     {
         var (to, next) = (span.To, span.To is null ? _runs.Count : EndingAbove(span.To));
         if (next == _runs.Count || !KeySpan.IsBelow(_runs[next].Span.From, to)) next--;
         for (; next >= 0 && (_runs[next].Span.To is not { } end || !KeySpan.IsBelow(end, to)); next--)
+        {
+            if (_runs[next].HasHistories && !skipsHistories) return span.Within(_runs[next].Span);
             to = _runs[next].Span.From;
+        }
         return span.Within(new(next >= 0 ? _runs[next].Span.To! : "", to));
     }
 
-    private void Cover(KeySpan span, IReadOnlyList<Key> rows)
+    private void Cover(KeySpan span, IReadOnlyList<Key> rows, bool hasHistories)
     {
         for (var gap = LowestGap(span); !gap.IsEmpty; gap = LowestGap(span))
         {
-            Insert(new(gap, rows.Count(row => gap.Contains(row.Text)), ++_added));
+            Insert(new(gap, rows.Count(row => gap.Contains(row.Text)), ++_added, hasHistories));
             if (gap.To is null) return;
             span = span.Beyond(gap.To, descending: false);
         }
@@ -187,7 +201,8 @@ internal sealed class DeletedRuns
     {
         var (left, right) = (_runs[at], _runs[at + 1]);
         if (left.Rows + right.Rows > LongestRun) return;
-        _runs[at] = new(new(left.Span.From, right.Span.To), left.Rows + right.Rows, _added);
+        var hasHistories = left.HasHistories || right.HasHistories;
+        _runs[at] = new(new(left.Span.From, right.Span.To), left.Rows + right.Rows, _added, hasHistories);
         _runs.RemoveAt(at + 1);
     }
 
@@ -218,5 +233,5 @@ internal sealed class DeletedRuns
     }
 
     /// <param name="Added">Grows with every run that is added.</param>
-    private readonly record struct Run(KeySpan Span, int Rows, long Added);
+    private readonly record struct Run(KeySpan Span, int Rows, long Added, bool HasHistories);
 }

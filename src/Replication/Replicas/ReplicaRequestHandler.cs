@@ -130,6 +130,8 @@ internal static class ReplicaRequestHandler
     {
         var page = ReplicaPage.Read(store, store.Level, runs, m);
         Hint(runs, page.Keys.Select(row => new ScannedKey(row.Key, row.HasValue)));
+        // A few large histories fill a page.
+        if (m.SkipsHistories && page is { End: not null, Keys: [.., { HasValue: false } last] }) runs.Hint(last.Key);
         return page;
     }
 

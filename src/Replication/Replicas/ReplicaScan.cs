@@ -25,7 +25,7 @@ internal static class ReplicaScan
         var (rows, values) = (new List<ScannedKey>(), 0);
         for (var seeks = 0; seeks < MaxSeeks && rows.Count < mostRows && values < request.Values; seeks++)
         {
-            var gap = runs.FirstGap(rest, descending);
+            var gap = runs.FirstGap(rest, descending, request.SkipsHistories);
             if (gap.IsEmpty) return Answer(null);
             var wanted = Math.Min(mostRows - rows.Count, request.Values - values + rows.Count + (4 * seeks));
             var keys = store.ScanValues(gap, descending, wanted);
@@ -58,7 +58,7 @@ internal static class ReplicaScan
         var (values, last) = (0, (string?)null);
         for (var pages = 1; ; pages++)
         {
-            var page = scan(new(keys, Math.Min(Limits.PageKeys, most - values)));
+            var page = scan(new(keys, Math.Min(Limits.PageKeys, most - values)) { SkipsHistories = true });
             var end = page.End;
             names.Clear();
             foreach (var row in page.Keys)
@@ -105,13 +105,15 @@ internal static class ReplicaScan
         {
             var epoch = store.State.Epoch;
             var (held, hasMoved) = (new HeldBallot[keys.Count], false);
+            HashSet<Key>? onlyHistories = null;
             for (var i = 0; i < held.Length; i++)
             {
                 if (store.Read(keys[i]) is not { Entry: { } entry } row) continue;
                 hasMoved |= entry.Epoch > epoch;
                 if (entry.Epoch == ClearEpochs.Of(keys[i], epoch)) held[i] = new(row.Accepted, !entry.IsVacant);
+                if (entry.IsOnlyHistory) (onlyHistories ??= []).Add(keys[i]);
             }
-            if (!hasMoved && store.State.Epoch == epoch) return new(epoch, held);
+            if (!hasMoved && store.State.Epoch == epoch) return new(epoch, held) { OnlyHistories = onlyHistories };
         }
     }
 

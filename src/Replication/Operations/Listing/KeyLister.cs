@@ -60,7 +60,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// <summary>Where the digests of a count differ, a page of keys is named; then the digests grow again.</summary>
     private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
-        if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytes);
+        if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytesOfValues);
         var counted = await Scan.TryCountAsync(keys, page.Digested);
         page.Digested = Math.Clamp(4 * (counted?.Counted ?? 0), Limits.PageKeys, PeerRequest.Count.MaxValues);
         return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);

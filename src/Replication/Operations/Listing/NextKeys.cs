@@ -85,7 +85,7 @@ internal sealed class NextKeys(
                 for (var tries = 0; tries < MaxTries && callers.Count > 0 && rest is { } range; tries++)
                 {
                     var values = Math.Min((callers.Count + InProgress) << tries, Limits.PageKeys);
-                    var page = await lister.Scan.NextAsync(range, values);
+                    var page = await ScanAsync(range, values);
                     foreach (var candidate in page?.Keys ?? [])
                         if (callers.Count > 0 && candidate.IsHeld && TryOffer(keys.Span.From, candidate.Key))
                             callers.Dequeue().SetResult(candidate.Key);
@@ -98,6 +98,13 @@ internal sealed class NextKeys(
             }
         }
     }
+
+    /// <summary>Keys alone are cheaper to read, but only a page skips deleted keys with a history (R144).</summary>
+    private async Task<CandidatePage?> ScanAsync(KeySelection keys, int values) =>
+        replica.Runs.HasHistoriesIn(keys.Span)
+        && await QuorumPage.TryReadAsync(cluster, keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page
+            ? page
+            : await lister.Scan.NextAsync(keys, values);
 
     private Queue<TaskCompletionSource<Key?>>? TakeCallers(KeySelection keys)
     {

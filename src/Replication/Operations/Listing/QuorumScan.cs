@@ -42,10 +42,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
 
     /// <summary>The next page of candidates, without the keys that one more round proves absent.</summary>
     /// <param name="bytes">The size of entries that may come with their keys (rule R88); 0: none is needed.</param>
+    /// <remarks>Only a page of <see cref="PeerRequest.Page.MaxBytes"/> has the deleted keys with a history.</remarks>
     public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
     {
         var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
-        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values));
+        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values), bytes == PeerRequest.Page.MaxBytes);
     }
 
     /// <summary>
@@ -56,10 +57,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
     public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
         keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));
 
-    private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page)
+    private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page, bool keepsHistories = false)
     {
         if (page is null || Array.TrueForAll(page.Keys, key => key.IsHeld)) return page;
-        var absent = await ProveAbsentAsync([.. page.Keys.Where(key => !key.IsHeld).Select(key => key.Key)]);
+        var (absent, histories) = await ProveAbsentAsync(page.Keys.Where(key => !key.IsHeld).Select(key => key.Key));
+        if (keepsHistories) absent.ExceptWith(histories);
         return page with { Keys = [.. page.Keys.Where(key => !absent.Contains(key.Key))] };
     }
 
@@ -67,11 +69,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
     /// Reads many keys in one round (rule R20). This replica must be one of the majority: its own deletion is then the
     /// one that is chosen (rule R64).
     /// </summary>
-    /// <returns>The keys of which a majority holds the same tombstone, or nothing.</returns>
-    public async Task<HashSet<Key>> ProveAbsentAsync(IEnumerable<Key> keys)
+    /// <returns>The keys of which a majority holds the same tombstone, or nothing; those that keep a history.</returns>
+    public async Task<(HashSet<Key> Absent, HashSet<Key> Histories)> ProveAbsentAsync(IEnumerable<Key> keys)
     {
-        var absent = new HashSet<Key>();
-        if (NeedsOlderProgram) return absent;
+        HashSet<Key> absent = [], histories = [];
+        if (NeedsOlderProgram) return (absent, histories);
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
             var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
@@ -79,10 +81,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
             var others = await Majority.AskAsync(
                 cluster, ask, reply => Comparable(reply, own), cluster.Clock.RoundEnd, own);
             if (others is null) break;
-            absent.UnionWith(chunk.Where((_, i) =>
-                !own.Held[i].HasValue && others.All(other => other.Held[i] == own.Held[i])));
+            histories.UnionWith(own.OnlyHistories ?? []);
+            absent.UnionWith(chunk.Where((key, i) => (!own.Held[i].HasValue || histories.Contains(key))
+                && others.All(other => other.Held[i] == own.Held[i])));
         }
-        return absent;
+        return (absent, histories);
 
         static PeerReply.Ballots? Comparable(PeerReply reply, PeerReply.Ballots own) =>
             reply is PeerReply.Ballots other && other.Epoch == own.Epoch && other.Held.Count == own.Held.Count

@@ -59,7 +59,11 @@ public abstract record PeerReply
 
     /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
     /// <param name="Held">In the order of the keys of the request.</param>
-    public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply;
+    public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply
+    {
+        /// <summary>The keys that count as values only for their histories; null: none. Never sent to a peer.</summary>
+        internal HashSet<Key>? OnlyHistories { get; init; }
+    }
 
     /// <param name="Epoch">The clear epoch of the replica or snapshot; rows of older ones have no ballot.</param>
     /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>

@@ -67,7 +67,11 @@ public abstract record PeerRequest
 
     /// <summary>Asks for the rows that may have a value (rule R63).</summary>
     /// <param name="Values">The answer ends after so many that have one.</param>
-    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration);
+    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration)
+    {
+        /// <summary>Deleted keys with a history may be left out (rule R144). Never sent to a peer.</summary>
+        internal bool SkipsHistories { get; init; }
+    }
 
     /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
     public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration);
@@ -81,10 +85,19 @@ public abstract record PeerRequest
         /// <summary>With one more entry of any size, a page fits into a frame.</summary>
         public const int MaxBytes = 1024 * 1024;
 
+        /// <summary>The largest page that <see cref="SkipsHistories"/>.</summary>
+        public const int MaxBytesOfValues = MaxBytes - 1;
+
         /// <summary>The id of the cut whose snapshot is read, in any configuration; 0: the current rows.</summary>
         public long Snapshot { get; init; }
 
         public bool WithEntries { get; init; }
+
+        /// <summary>
+        /// Whether deleted keys with a history may be left out (rule R144). The size says so, because release 0.6 knows
+        /// no flag for it, and asks for <see cref="MaxBytes"/> when it lists histories.
+        /// </summary>
+        public bool SkipsHistories => Bytes < MaxBytes && Snapshot == 0;
 
         public override bool IsOfConfiguration => Snapshot == 0;
     }
