@@ -91,6 +91,14 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
         return (before, wanted);
     }
 
+    /// <summary>Oldest first. No value is decoded.</summary>
+    public List<RevisionStamp> Stamps()
+    {
+        var stamps = new List<RevisionStamp>(Count);
+        for (var from = new ByteReader(Encoded); from.Remaining > 0;) stamps.Add(Skip(ref from));
+        return stamps;
+    }
+
     public void Write(ByteWriter to) => to.Bytes(Encoded);
 
     /// <summary>Checks each revision, and decodes none.</summary>

@@ -35,8 +35,9 @@ internal sealed class RevisionTrail
     public IEnumerable<WatchEvent> EventsOf(Key key, Entry entry, EntryHistory history)
     {
         var hash = HashOf(key);
-        long? delivered = _recent.TryGetValue(hash, out var last) || _older.TryGetValue(hash, out last) ? last : null;
-        if (delivered >= history.Current.Revision) yield break;
+        if (!_recent.TryGetValue(hash, out var known) && !_older.TryGetValue(hash, out known))
+            known = LastBeforeWatch(entry, history);
+        else if (known >= history.Current.Revision) yield break;
         var (skipped, revisions) = history.Past.From(IsNew);
         var previous = (skipped ?? history.Dropped).Revision;
         if (skipped is null && previous > 0 && IsNew(history.Dropped))
@@ -47,14 +48,43 @@ internal sealed class RevisionTrail
         foreach (var past in revisions.Append(new(history.Current, entry.Value, entry.ExpiresAt)))
         {
             var (revision, kind, time, value, expiresAt) = past.ToKeyRevision();
+            if (LastChangeBetween(entry, Math.Max(known, previous), revision) is > 0 and var replaced)
+            {
+                previous = replaced;
+                Mark(hash, replaced);
+                yield return new(WatchKind.Gap, "", key, replaced, Reason: "A restore replaced the key's history.");
+            }
             Mark(hash, revision);
             yield return new(KindOf(kind), "", key, revision, value, expiresAt) { Previous = previous, Time = time };
             previous = revision;
         }
 
-        bool IsNew(RevisionStamp stamp) =>
-            delivered is { } known ? stamp.Revision > known : stamp.Time >= Position.From;
+        bool IsNew(RevisionStamp stamp) => stamp.Revision > known;
     }
+
+    /// <summary>
+    /// A restored revision keeps its old time (rule R138), so only its id shows that it was written during the watch.
+    /// If the id is gone, a revision counts as restored unless its number follows that of its predecessor.
+    /// </summary>
+    private long LastBeforeWatch(Entry entry, EntryHistory history)
+    {
+        RevisionStamp[] old = [.. history.Past.Stamps().Prepend(history.Dropped).TakeWhile(IsOld)];
+        if (old is not [.., { Revision: > 0 and var last }]) return 0;
+        var before = old.Length > 1 ? old[^2].Revision : 0;
+        var mayBeRestored = last > entry.Since
+            ? entry.Applied.Any(change => change.Revision == last && change.SentBy >= Position.From)
+            : entry.SinceTime >= Position.From && last > before + 1;
+        return mayBeRestored ? before : last;
+
+        bool IsOld(RevisionStamp stamp) => stamp.Time < Position.From;
+    }
+
+    /// <summary>Finds a change during the watch that the ids have, and a restored history lacks.</summary>
+    /// <returns>Its revision; 0: there is none.</returns>
+    private long LastChangeBetween(Entry entry, long after, long before) => before <= after + 1
+        ? 0
+        : entry.Applied.LastOrDefault(
+            change => change.Revision > after && change.Revision < before && change.SentBy >= Position.From).Revision;
 
     private void Mark(ulong key, long revision)
     {
