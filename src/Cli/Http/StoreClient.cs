@@ -32,6 +32,9 @@ internal sealed class StoreClient : IDisposable
 
     public Access Access { get; }
 
+    /// <summary>Whether --timeout bounds all waiting, as <see cref="CliRetries"/> arranges for a command.</summary>
+    public bool HasTimeout => _policy.RefusedPatience == _policy.Deadline;
+
     /// <summary>Null: only the servers of a choice are used.</summary>
     public IMoreServers? More { get; }
 
@@ -47,8 +50,14 @@ internal sealed class StoreClient : IDisposable
     public StoreClient With(Access access) => _with(_policy, access);
 
     /// <summary>A new client like this one that waits so long for one answer; the caller disposes it.</summary>
-    public StoreClient WithAttemptsOf(TimeSpan timeout) => _with(
-        new() { Deadline = _policy.Deadline, RefusedPatience = _policy.RefusedPatience, AttemptTimeout = timeout },
+    /// <param name="deadline">Null: that of this client.</param>
+    public StoreClient WithAttemptsOf(TimeSpan timeout, TimeSpan? deadline = null) => _with(
+        new()
+        {
+            Deadline = deadline ?? _policy.Deadline,
+            RefusedPatience = _policy.RefusedPatience,
+            AttemptTimeout = timeout,
+        },
         Access);
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>

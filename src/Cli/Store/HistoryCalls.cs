@@ -14,6 +14,9 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     /// <summary>A change of the policies waits for about six seconds while a node is down.</summary>
     private static readonly TimeSpan PolicyTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>A policy that keeps more than before waits until the node has read all its keys.</summary>
+    private static readonly TimeSpan WideningTimeout = TimeSpan.FromMinutes(10);
+
     /// <summary>The request for the stored bytes of one revision, or for its envelope.</summary>
     public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
         HistoryRequests.Read((await SendAsync(client, HistoryRequests.Get(key), cancellation)).Body);
@@ -78,7 +81,30 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     private async Task ChangePolicyAsync(KvRequest request, CancellationToken cancellation)
     {
         using var patient = client.WithAttemptsOf(PolicyTimeout);
-        await SendAsync(patient, request, cancellation);
+        try
+        {
+            await SendAsync(patient, request, cancellation);
+        }
+        catch (CliException e) when (e.Code == ExitCode.Unknown && !client.HasTimeout)
+        {
+            if (!await TryFinishAsync(request, cancellation)) throw;
+        }
+    }
+
+    /// <summary>Sends the change again, and waits for long, but only for a node that has just answered.</summary>
+    private async Task<bool> TryFinishAsync(KvRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            var working = (await SendAsync(client, new(HttpMethod.Get, Policies), cancellation)).Server;
+            using var patient = client.WithAttemptsOf(WideningTimeout, WideningTimeout);
+            var reply = await patient.SendAsync(new([working], Failover: false), request, cancellation);
+            return reply.Succeeded || (reply.Status == 404 && request.Method == HttpMethod.Delete);
+        }
+        catch (CliException)
+        {
+            return false;
+        }
     }
 
     private async Task<KvReply> SendAsync(StoreClient through, KvRequest request, CancellationToken cancellation)

@@ -85,6 +85,17 @@ public sealed class PolicyTable
     public HistoryPolicy? Find(string? application, string prefix) =>
         Policies.FirstOrDefault(one => one.Application == application && one.Prefix == prefix);
 
+    /// <summary>The policy of a key, or that of the keys with a prefix unless they have one with a longer.</summary>
+    public HistoryPolicy? Covering(string? application, string text) => Policies
+        .Where(one => one.Application == application && text.StartsWith(one.Prefix, StringComparison.Ordinal))
+        .MaxBy(one => one.Prefix.Length);
+
+    /// <summary>The stored prefixes under which some key may keep more than by the earlier policies.</summary>
+    public IEnumerable<string> WidenedSince(PolicyTable earlier) => Policies.Concat(earlier.Policies)
+        .Where(one => Covering(one.Application, one.Prefix) is { } now
+            && now.KeepsMoreThan(earlier.Covering(one.Application, one.Prefix)))
+        .Select(StoredPrefix).Distinct();
+
     /// <summary>A policy of the ordinary keys covers no system key, although its prefix may be "_" or empty.</summary>
     internal HistoryRule RuleOf(Key stored)
     {

@@ -22,4 +22,10 @@ public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = nul
         Count is < 1 or > Limits.HistoryRevisions ? $"A history keeps 1 to {Limits.HistoryRevisions:N0} revisions."
         : Age < TimeSpan.FromSeconds(1) || Age > Limits.TimeToLive ? "The age of a history is 1 second to 100 years."
         : null;
+
+    /// <summary>Whether it keeps some revision that the other does not, of a present or of a deleted key.</summary>
+    /// <param name="other">Null: no policy.</param>
+    internal bool KeepsMoreThan(HistoryPolicy? other) => other is null || Count > other.Count
+        || (Age ?? TimeSpan.MaxValue) > (other.Age ?? TimeSpan.MaxValue)
+        || (Age ?? Limits.DeletedHistoryAge) > (other.Age ?? Limits.DeletedHistoryAge);
 }

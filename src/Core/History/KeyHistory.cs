@@ -13,6 +13,9 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>Whether earlier revisions are stored, including those that are hidden until they are trimmed.</summary>
     internal bool HasStoredPast { get; init; }
 
+    /// <summary>Whether some of the stored revisions are hidden.</summary>
+    internal bool HasHiddenPast { get; init; }
+
     /// <summary>The history as a backup holds it; empty if the key has none.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; init; }
 

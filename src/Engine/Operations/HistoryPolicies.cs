@@ -3,6 +3,7 @@ namespace OrleansKv.Engine;
 /// <summary>Lists, sets and ends the policies that say which keys keep a history.</summary>
 /// <remarks>
 /// A change of the policies takes about a second, and up to six while a node does not answer. It is harmless to retry.
+/// One that keeps more than before first reads the keys concerned (rule R145).
 /// </remarks>
 public static class HistoryPolicies
 {
@@ -34,8 +35,9 @@ public static class HistoryPolicies
         var limits = $" count={policy.Count}" + (policy.Age is { } age ? $" age={age}" : "");
         var keys = AuditLog.Describe(caller, "prefix", policy.Prefix);
         engine.Audit.Record(caller, "keep the history of" + keys + limits);
-        var stored = policy with { Application = caller.Application, Since = engine.Time.GetUtcNow() };
-        var result = await store.EditPoliciesAsync(table => table.With(stored), cancellation);
+        var stored = policy with { Application = caller.Application };
+        var result = await store.EditPoliciesAsync(
+            table => table.With(stored with { Since = engine.Time.GetUtcNow() }), cancellation);
         return result is WriteResult.TooLong(var reason) ? new Refusal.Invalid(reason) : result;
     }
 

@@ -13,8 +13,6 @@ internal sealed class KeyHistories(
 
     private static readonly KeyHistory Unknown = new([], HistoryCut.None);
 
-    private readonly PolicyEdits _edits = new(cluster, here);
-
     public async Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken)
     {
         var deadline = cluster.Clock.Deadline;
@@ -67,7 +65,8 @@ internal sealed class KeyHistories(
 
     public Task<WriteResult> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken) =>
-        _edits.RunAsync(edit).WaitAsync(cancellationToken);
+        new PolicyEdits(cluster, here, new(cluster, here, this)).RunAsync(edit, cancellationToken)
+            .WaitAsync(cancellationToken);
 
     /// <summary>It ends early when it is large, or has taken half the time of an operation.</summary>
     private async Task<HistoryPage?> PageAsync(CandidatePage candidates, int limit, PolicyTable policies)
@@ -124,6 +123,7 @@ internal sealed class KeyHistories(
         {
             Bytes = history.Past.Bytes,
             HasStoredPast = entry.HasPast,
+            HasHiddenPast = entry.History?.Past.Count > history.Past.Count,
             Encoded = isListed && (history.Rule.Keeps || entry.IsTombstone) ? history.ToBackup() : default,
         };
     }

@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
-internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here)
+internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here, HiddenRevisions hidden)
 {
     /// <summary>Milliseconds between two looks at the feature level, or at the reports of the peers.</summary>
     private const int Pause = 20;
@@ -18,7 +18,8 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here)
         $"A cluster has at most {Limits.HistoryPolicies} history policies: end some, or use a shorter prefix.");
 
     /// <inheritdoc cref="IHistoryStore.EditPoliciesAsync"/>
-    public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit)
+    /// <param name="abandoned">The client has left: the edit continues, unless another one has come first.</param>
+    public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         // A new cluster raises its level within moments.
@@ -28,7 +29,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here)
             await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
         var configuration = cluster.Terms.ConfigurationEpoch;
-        var result = await WriteAsync(edit, cluster.Clock.Deadline);
+        var result = await WriteAsync(edit, abandoned);
         if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;
         while (cluster.Policies.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
             await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
@@ -36,13 +37,26 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here)
     }
 
     /// <returns>If committed, with the version that has the edit.</returns>
-    private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, Deadline deadline)
+    private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         WriteResult? doubt = null;
+        var deadline = cluster.Clock.Deadline;
+        var trimmed = 0L; // the version whose hidden revisions are gone; before the first there are none
         while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
         {
-            if (edit(table)?.ToBytes() is not { } bytes) return doubt ?? TooMany;
+            if (edit(table) is not { } edited) return doubt ?? TooMany;
+            var bytes = edited.ToBytes();
             if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
+            if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)
+            {
+                if (abandoned.IsCancellationRequested) break;
+                foreach (var prefix in prefixes)
+                    if (!await hidden.TrimAsync(prefix))
+                        return doubt ?? cluster.Refusals.Unanswered;
+                trimmed = table.Version;
+                deadline = cluster.Clock.Deadline;
+                continue;
+            }
             var unchanged = table.Version == 0 ? Condition.Absent : Condition.At(table.Version);
             var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);
             var sentAt = cluster.Time.GetTimestamp();

@@ -1,0 +1,49 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Trims the revisions that the policies hide, without waiting for the background: a policy that keeps more would show
+/// them again (rule R145).
+/// </summary>
+internal sealed class HiddenRevisions(ClusterContext cluster, QuorumOperations here, IHistoryStore histories)
+{
+    /// <summary>Keys that are trimmed together. A page also ends early when it is large.</summary>
+    private const int Parallel = 256;
+
+    /// <summary>Tries of one page: a trim can lose to the owner of its key, which trims it too.</summary>
+    private const int Tries = 3;
+
+    /// <returns>False if no majority answered: some may be left.</returns>
+    public async Task<bool> TrimAsync(string prefix)
+    {
+        var query = new ListQuery(prefix, null, Limits.PageKeys);
+        for (var failures = 0; failures < Tries;)
+        {
+            var page = await histories.ListAsync(query, CancellationToken.None);
+            if (page is null || !await TrimAsync(page))
+            {
+                failures++;
+                continue;
+            }
+            if (page.Cursor is null) return true;
+            query = query with { After = page.Cursor };
+            failures = 0;
+        }
+        return false;
+    }
+
+    private async Task<bool> TrimAsync(HistoryPage page)
+    {
+        foreach (var chunk in page.Keys.Where(listed => listed.History.HasHiddenPast).Chunk(Parallel))
+        {
+            // Another edit may have ended meanwhile, and what its policy keeps must stay.
+            if (await cluster.GetPoliciesAsync(cluster.Clock.Deadline) is not { } policies) return false;
+            var trim = new LockStep.Trim(Purges: false, cluster.StoreTime.Median.Earliest);
+            var ends = await Task.WhenAll(chunk.Select(listed => here.StepAsync(
+                listed.Key, trim with { Policy = policies.RuleOf(listed.Key) }, cluster.Clock.Deadline)));
+            if (!ends.All(end => end.Result is WriteResult.Committed)) return false;
+        }
+        return true;
+    }
+}
