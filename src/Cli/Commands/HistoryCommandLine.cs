@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
@@ -99,13 +100,14 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
             Description = "How long to keep a revision after it was replaced, such as 12h or 30d.",
             HelpName = "age",
         };
-        return Make(new("keep", "Set the history policy of a prefix.") { prefix, count, age }, parsed =>
+        return Make(new("keep", "Set the history policy of a prefix.") { prefix, count, age, words.Yes }, parsed =>
         {
             var keys = PrefixOf(parsed.GetRequiredValue(prefix));
             if (keys.Contains('*'))
                 Print.Warning(terminal, "Only a '*' at the end is a wildcard.", ClientOptions.IsJson(parsed));
             TimeSpan? limit = parsed.GetValue(age) is { } given ? TimeArguments.ParseAge(given) : null;
-            return new StoreCommand.Keep(new(keys, parsed.GetValue(count), limit));
+            return new StoreCommand.Keep(
+                new(keys, parsed.GetValue(count), limit), parsed.GetValue(words.Yes) ? null : terminal.ConfirmAsync);
         });
     }
 

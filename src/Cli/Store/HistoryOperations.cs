@@ -109,10 +109,16 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
             context.Terminal.Error.WriteLine("There are no history policies: 'kv history keep' sets one.");
     }
 
-    public async Task KeepAsync(HistoryPolicy policy, CancellationToken cancellation)
+    public async Task KeepAsync(StoreCommand.Keep keep, CancellationToken cancellation)
     {
-        await _calls.SetPolicyAsync(policy, cancellation);
-        Show(policy with { Application = context.Client.Access.Application });
+        var policy = keep.Policy with { Application = context.Client.Access.Application };
+        var loss = keep.Confirm is null ? null : await LossAsync(policy, cancellation);
+        var terminal = context.Terminal;
+        if (loss is not null && terminal.Interactive && !await keep.Confirm!($"{loss} Continue?", cancellation))
+            throw CliException.Usage("Nothing was changed.");
+        await _calls.SetPolicyAsync(keep.Policy, cancellation);
+        if (loss is not null && !terminal.Interactive) Print.Warning(terminal, loss, context.Json);
+        Show(policy);
     }
 
     public async Task EndPolicyAsync(string prefix, CancellationToken cancellation)
@@ -167,16 +173,24 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         return $"{row}{revision.Kind.Name(),-6}  {text}";
     }
 
+    /// <returns>Null if the policy keeps all that its keys keep now.</returns>
+    private async Task<string?> LossAsync(HistoryPolicy policy, CancellationToken cancellation)
+    {
+        var policies = PolicyTable.Of(await _calls.PoliciesAsync(cancellation) ?? []);
+        return policies.Covering(policy.Application, policy.Prefix) is { } present && present.KeepsMoreThan(policy)
+            ? $"This shortens the history of {Print.Name(policy.Prefix + "*")} and deletes the excess. "
+                + $"Previous policy: {TextOf(present)}."
+            : null;
+    }
+
     private void Show(HistoryPolicy policy)
     {
-        if (context.Json)
-        {
-            Print.Json(context.Out, json => HistoryJson.Write(json, policy));
-            return;
-        }
-        context.Out.WriteLine(
-            $"{Print.Name(policy.Prefix + "*")}{(policy.Application is { } name ? $" in the application {name}" : "")}"
-            + $" keeps {Print.Count(policy.Count, "earlier revision")}"
-            + (policy.Age is { } age ? $" for {TimeArguments.Text(age)}" : ""));
+        if (context.Json) Print.Json(context.Out, json => HistoryJson.Write(json, policy));
+        else context.Out.WriteLine(TextOf(policy));
     }
+
+    private static string TextOf(HistoryPolicy policy) =>
+        $"{Print.Name(policy.Prefix + "*")}{(policy.Application is { } name ? $" in the application {name}" : "")}"
+        + $" keeps {Print.Count(policy.Count, "earlier revision")}"
+        + (policy.Age is { } age ? $" for {TimeArguments.Text(age)}" : "");
 }

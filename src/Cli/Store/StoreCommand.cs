@@ -85,7 +85,9 @@ internal abstract record StoreCommand
     /// <param name="Text">A key or a prefix.</param>
     public sealed record Purge(string Text, bool IsPrefix) : StoreCommand;
 
-    public sealed record Keep(HistoryPolicy Policy) : StoreCommand;
+    /// <param name="Confirm">Asks the user a question; null: --yes was given.</param>
+    public sealed record Keep(HistoryPolicy Policy, Func<string, CancellationToken, Task<bool>>? Confirm)
+        : StoreCommand;
 
     public sealed record ListPolicies : StoreCommand;
 
