@@ -60,7 +60,7 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         var purged = await engine.PurgeHistoryAsync(request.Caller, key.Value, request.Aborted);
         return purged.Refusal is { } refusal
             ? NotPurged(refusal)
-            : await SendPurgedAsync(request, purged.Value ? 1 : 0, null);
+            : await SendPurgedAsync(request, purged.Value);
     }
 
     public async ValueTask<Problem?> PurgeAllAsync(ApiRequest request)
@@ -77,7 +77,7 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         var step = await engine.PurgeHistoriesAsync(request.Caller, range.Prefix, range.After, request.Aborted);
         return step.Refusal is { } refusal
             ? NotPurged(refusal)
-            : await SendPurgedAsync(request, step.Value.Purged, step.Value.Cursor);
+            : await SendPurgedAsync(request, step.Value);
     }
 
     private static bool HasCondition(ApiRequest request) =>
@@ -91,11 +91,13 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         ? ResultMap.Unsettled($"{refusal.Message} The purge may have taken effect.")
         : Problems.Of(refusal);
 
-    private static ValueTask<Problem?> SendPurgedAsync(ApiRequest request, int purged, string? cursor) =>
+    private static ValueTask<Problem?> SendPurgedAsync(ApiRequest request, Purged purged) =>
         JsonBody.SendObjectAsync(request.Context, json =>
         {
-            json.WriteNumber("purged"u8, purged);
-            WriteCursor(json, cursor);
+            json.WriteNumber("purged"u8, purged.Keys);
+            WriteCursor(json, purged.Cursor);
+            HistoryJson.WriteNames(json, "unreached", [.. purged.Unreached.Select(node => node.ToString())]);
+            HistoryJson.WriteNames(json, "skippedApplications", purged.Applications);
         });
 
     private static void WriteCursor(Utf8JsonWriter json, string? lastKey)

@@ -25,12 +25,15 @@ internal sealed class ListEndpoint(StoreEngine engine)
     {
         var names = await engine.ApplicationsAsync(request.Caller, request.Aborted);
         if (names.Refusal is { } refusal) return Problems.Of(refusal);
+        var kept = await engine.ApplicationsWithHistoriesAsync(request.Caller, request.Aborted);
+        if (kept.Refusal is { } unknown) return Problems.Of(unknown);
         request.Context.Response.Headers.CacheControl = "no-cache";
         var body = JsonBody.Rent();
         body.Writer.WriteStartObject();
         body.Writer.WriteStartArray("applications"u8);
         foreach (var name in names.Value) body.Writer.WriteStringValue(name);
         body.Writer.WriteEndArray();
+        HistoryJson.WriteNames(body.Writer, "onlyHistories", [.. kept.Value.Except(names.Value)]);
         body.Writer.WriteEndObject();
         await body.SendAsync(request.Context);
         return null;

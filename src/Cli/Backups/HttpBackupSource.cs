@@ -65,7 +65,7 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     }
 
     public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
-        await new ApplicationKeys(client, servers).NamesAsync(cancellation);
+        await new ApplicationKeys(client, servers).NamesAsync(cancellation, withHistories: true);
 
     /// <summary>A backup without it is better than none.</summary>
     public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)

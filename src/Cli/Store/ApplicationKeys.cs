@@ -7,13 +7,16 @@ namespace OrleansKv.Cli.Store;
 internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
 {
     /// <summary>The applications that have keys. A cluster with nodes that do not know any has none.</summary>
-    public async Task<IReadOnlyList<string>> NamesAsync(CancellationToken cancellation)
+    /// <param name="withHistories">Also those that have only the histories of deleted keys.</param>
+    public async Task<IReadOnlyList<string>> NamesAsync(CancellationToken cancellation, bool withHistories = false)
     {
         var reply = await client.SendAsync(servers, new(HttpMethod.Get, "/_/apps"), cancellation);
         if (reply.Status == 404) return [];
         if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
         using var answer = JsonDocument.Parse(reply.Body);
-        return [.. answer.RootElement.GetProperty("applications").EnumerateArray().Select(name => name.GetString()!)];
+        var others = withHistories ? HistoryJson.ReadNames(answer.RootElement, "onlyHistories") : [];
+        var names = HistoryJson.ReadNames(answer.RootElement, "applications").Concat(others);
+        return [.. names.OrderBy(Applications.PrefixOf, KeyOrder.Instance)];
     }
 
     /// <summary>Says that the client's application has no keys, and which ones do: it may be a typing error.</summary>

@@ -45,7 +45,8 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
             context.Out.WriteLine(
                 $"{Print.Size(row.Bytes),10}{History(Print.Size(row.HistoryBytes))} {row.Keys,11:N0}  {NameOf(row)}");
         if (command.Query.Prefix == "" && context.Client.Access.Application is null
-            && await new ApplicationKeys(context.Client, servers).NamesAsync(cancellation) is [_, ..] names)
+            && await new ApplicationKeys(context.Client, servers).NamesAsync(cancellation, withHistories: true)
+                is [_, ..] names)
             Error.WriteLine($"Applications are not included. Add --application for: {string.Join(", ", names)}.");
 
         string History(string cell) => total.HistoryBytes > 0 ? $" {cell,10}" : "";
@@ -59,7 +60,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
             Print.Warning(context.Terminal, advice, context.Json);
     }
 
-    /// <summary>Unlike a range, it includes the heads of sequences.</summary>
+    /// <summary>Unlike a range, it includes the heads of sequences, and the histories.</summary>
     public async Task ClearApplicationAsync(CancellationToken cancellation)
     {
         var pages = context.Client.PagesAsync(servers, new("", null, Limits.PageKeys), values: false, cancellation);
@@ -73,6 +74,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
                 failure?.OrThrow("");
             }
         });
+        await new HistoryOperations(context, servers).PurgeClearedAsync(cancellation);
         context.Out.WriteLine(context.Json ? $$"""{"cleared":true,"deleted":{{_deleted}}}""" : $"deleted {Deleted}");
     }
 

@@ -39,18 +39,29 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         }
     }
 
-    /// <summary>Purges one key, or takes one step through a prefix.</summary>
-    /// <returns>The number of keys that had earlier revisions, and the cursor of the next step.</returns>
-    public async Task<(int Purged, string? Cursor)> PurgeAsync(
-        StoreCommand.Purge purge, string? cursor, CancellationToken cancellation)
+    /// <summary>Purges one key, or all keys with a prefix, step by step.</summary>
+    public async Task<PurgeReport> PurgeAsync(StoreCommand.Purge purge, CancellationToken cancellation)
     {
-        var text = Uri.EscapeDataString(purge.Text);
-        var target = purge.IsPrefix
-            ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
-            : $"/_/history?name={text}";
-        var reply = await SendAsync(client, Change(HttpMethod.Delete, target), cancellation);
-        using var step = JsonDocument.Parse(reply.Body);
-        return (step.RootElement.GetProperty("purged").GetInt32(), ValueJson.Text(step.RootElement, "cursor"));
+        var (text, report) = (Uri.EscapeDataString(purge.Text), new PurgeReport());
+        try
+        {
+            for (var cursor = ""; cursor is not null;)
+            {
+                var target = purge.IsPrefix
+                    ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
+                    : $"/_/history?name={text}";
+                var reply = await SendAsync(client, Change(HttpMethod.Delete, target), cancellation);
+                using var step = JsonDocument.Parse(reply.Body);
+                report.Add(step.RootElement);
+                cursor = ValueJson.Text(step.RootElement, "cursor");
+            }
+            return report;
+        }
+        catch (CliException e) when (report.Keys > 0)
+        {
+            throw new CliException(
+                e.Code, $"{e.Message} Purged at least {Print.Count(report.Keys, "key")}; run the command again.");
+        }
     }
 
     /// <returns>Null if the node is too old to have any. To a token that is not an admin's, it answers 403.</returns>

@@ -78,27 +78,30 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     public async Task PurgeAsync(StoreCommand.Purge purge, CancellationToken cancellation)
     {
         if (!purge.IsPrefix) _ = KeyArgument.Existing(purge.Text);
-        var (total, cursor) = (0L, (string?)null);
+        var report = await _calls.PurgeAsync(purge, cancellation);
+        // A misspelled name must not look like a secret that is gone.
+        if (report.Keys == 0 && !purge.IsPrefix) await ReadAsync(purge.Text, cancellation);
+        if (context.Json) Print.Json(context.Out, report.WriteMembers);
+        else if (purge.IsPrefix) context.Out.WriteLine($"purged the history of {Print.Count(report.Keys, "key")}");
+        else context.Out.WriteLine(report.Keys > 0 ? "purged" : "there are no earlier revisions");
+        report.Warn(context);
+    }
+
+    /// <summary>Completes the clear of an application, whose deletes have moved the values into histories.</summary>
+    public async Task PurgeClearedAsync(CancellationToken cancellation)
+    {
         try
         {
-            do
-            {
-                (var purged, cursor) = await _calls.PurgeAsync(purge, cursor, cancellation);
-                total += purged;
-            }
-            while (cursor is not null);
+            if (await _calls.PoliciesAsync(cancellation) is [_, ..])
+                (await _calls.PurgeAsync(new("", IsPrefix: true), cancellation)).Warn(context);
         }
-        catch (CliException e) when (total > 0)
+        catch (CliException e)
         {
-            throw new CliException(
-                e.Code, $"{e.Message} Purged at least {Print.Count(total, "key")}; run the command again.");
+            var message = $"The keys were deleted, but their histories may still hold the values. {e.Message}";
+            // A token that may only write can clear an application, but not purge it.
+            if (e.Code != ExitCode.Usage) throw new CliException(e.Code, message);
+            Print.Warning(context.Terminal, message, context.Json);
         }
-        // A misspelled name must not look like a secret that is gone.
-        if (total == 0 && !purge.IsPrefix) await ReadAsync(purge.Text, cancellation);
-        context.Out.WriteLine(context.Json ? $$"""{"purged":{{total}}}"""
-            : purge.IsPrefix ? $"purged the history of {Print.Count(total, "key")}"
-            : total > 0 ? "purged"
-            : "there are no earlier revisions");
     }
 
     public async Task ListPoliciesAsync(CancellationToken cancellation)

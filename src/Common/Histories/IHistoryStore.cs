@@ -14,6 +14,11 @@ public interface IHistoryStore
     /// <returns>Whether the key had any.</returns>
     Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken);
 
+    /// <summary>The voters that may still hold what a purge of these keys has removed.</summary>
+    /// <param name="keys">At most <see cref="Limits.PageKeys"/>.</param>
+    Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
+        Task.FromResult<IReadOnlyList<NodeId>>([]);
+
     /// <summary>False only if no policy that is acknowledged by now covers the key. It asks no peer.</summary>
     bool MayCover(Key key) => true;
 

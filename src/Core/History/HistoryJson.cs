@@ -65,6 +65,18 @@ internal static class HistoryJson
         if (policy.Since is { } since) json.WriteString("since"u8, since.UtcDateTime);
     }
 
+    /// <summary>Writes the names of nodes or applications, unless there are none.</summary>
+    public static void WriteNames(Utf8JsonWriter json, string member, IReadOnlyCollection<string> names)
+    {
+        if (names.Count == 0) return;
+        json.WriteStartArray(member);
+        foreach (var name in names) json.WriteStringValue(name);
+        json.WriteEndArray();
+    }
+
+    public static string[] ReadNames(JsonElement json, string member) =>
+        json.TryGetProperty(member, out var names) ? [.. names.EnumerateArray().Select(name => name.GetString()!)] : [];
+
     /// <summary>A cause that only a newer node knows is read as the most general one.</summary>
     public static KeyHistory ReadHistory(JsonElement json)
     {

@@ -47,38 +47,111 @@ public static class Histories
     }
 
     /// <summary>Removes all revisions of a key before its current one, which stays as it is.</summary>
-    /// <returns>Whether it had any. After a refusal as unavailable, they may or may not be gone: retry.</returns>
-    public static async ValueTask<Result<bool>> PurgeHistoryAsync(
+    /// <returns>After a refusal as unavailable, they may or may not be gone: retry.</returns>
+    public static async ValueTask<Result<Purged>> PurgeHistoryAsync(
         this StoreEngine engine, Caller caller, Key key, CancellationToken cancellation)
     {
         if ((caller.Lacks(Role.Admin, key.Text) ?? engine.RefusalOf(caller, key, mustExist: true)) is { } refusal)
             return refusal;
         if (engine.Store.Histories is not { } store) return NotKept;
         engine.Audit.Record(caller, "purge the history of" + AuditLog.Describe(caller, "key", key.Text));
-        return await store.PurgeAsync(StoreEngine.Stored(caller, key), cancellation) is { } had ? had : NoAnswer;
+        var stored = StoreEngine.Stored(caller, key);
+        if (await store.PurgeAsync(stored, cancellation) is not { } had) return NoAnswer;
+        return new Purged(had ? 1 : 0, await store.FindStaleReplicasAsync([stored]));
     }
 
     /// <summary>
     /// One step of purging the keys with a prefix. Any node can take the next step, or retry this one.
     /// </summary>
     /// <param name="cursor">From the previous step; null for the first.</param>
-    /// <returns>How many keys had earlier revisions, and the cursor of the next step; null after the last.</returns>
-    public static async ValueTask<Result<(int Purged, string? Cursor)>> PurgeHistoriesAsync(
+    public static async ValueTask<Result<Purged>> PurgeHistoriesAsync(
         this StoreEngine engine, Caller caller, string prefix, string? cursor, CancellationToken cancellation)
     {
         if (caller.Lacks(Role.Admin, prefix) is { } forbidden) return forbidden;
         var listed = await engine.ListHistoriesAsync(caller, new(prefix, cursor, PurgePage), cancellation);
         if (listed.Refusal is { } refusal) return refusal;
+        var page = listed.Value;
+        // A star must neither look like a secret that is gone, nor widen what cannot be undone.
+        if (prefix.EndsWith('*') && cursor is null && page is { Keys: [], Cursor: null })
+            return new Refusal.Invalid($"No key begins with '{prefix}': here '*' is no wildcard, so leave it out.");
         var action = "purge the histories of" + AuditLog.Describe(caller, "prefix", prefix);
         engine.Audit.Record(caller, action, comesInRuns: cursor is not null);
-        var (store, purged) = (engine.Store.Histories!, 0);
-        foreach (var chunk in listed.Value.Keys.Where(one => one.History.HasStoredPast).Chunk(Parallel))
+        var store = engine.Store.Histories!;
+        if (await PurgeAsync(store, caller, page, cancellation) is not { } count) return NoAnswer;
+        var stale = await store.FindStaleReplicasAsync([.. page.Keys.Select(k => StoreEngine.Stored(caller, k.Key))]);
+        var purged = new Purged(count, stale) { Cursor = page.Cursor };
+        if (page.Cursor is not null || prefix != "" || caller.Application is not null) return purged;
+        var others = await engine.ApplicationsWithHistoriesAsync(caller, cancellation);
+        return others.Refusal is { } unknown ? unknown : purged with { Applications = others.Value };
+    }
+
+    /// <summary>
+    /// Completes the clear of an application, whose deletes have moved the values into the histories. The caller has
+    /// recorded the clear in the audit log.
+    /// </summary>
+    /// <returns>How many keys had earlier revisions.</returns>
+    public static async ValueTask<Result<long>> PurgeClearedAsync(this StoreEngine engine, Caller caller)
+    {
+        if (caller.Lacks(Role.Admin, "") is { } forbidden) return forbidden;
+        if (engine.Store.Histories is not { } store) return 0;
+        var (total, cursor) = (0L, (string?)null);
+        do
+        {
+            var listed = await engine.ListHistoriesAsync(caller, new("", cursor, PurgePage), CancellationToken.None);
+            if (listed.Refusal is { } refusal) return refusal;
+            if (await PurgeAsync(store, caller, listed.Value, CancellationToken.None) is not { } count) return NoAnswer;
+            total += count;
+            cursor = listed.Value.Cursor;
+        }
+        while (cursor is not null);
+        return total;
+    }
+
+    /// <summary>The applications that have a policy, and a key with a value or a history.</summary>
+    public static async ValueTask<Result<List<string>>> ApplicationsWithHistoriesAsync(
+        this StoreEngine engine, Caller caller, CancellationToken cancellation)
+    {
+        var policies = await engine.ListPoliciesAsync(caller with { Application = null }, cancellation);
+        if (policies.Refusal is { } refusal) return refusal;
+        var names = new List<string>();
+        foreach (var name in policies.Value.Select(policy => policy.Application).OfType<string>().Distinct())
+        {
+            var query = new ListQuery(Applications.PrefixOf(name), null, 1);
+            do
+            {
+                if (await engine.Store.Histories!.ListAsync(query, cancellation) is not { } page) return NoAnswer;
+                if (page.Keys.Count > 0) names.Add(name);
+                query = query with { After = page.Keys.Count > 0 ? null : page.Cursor };
+            }
+            while (query.After is not null);
+        }
+        return names;
+    }
+
+    /// <returns>How many keys had earlier revisions; null if no majority answered in time.</returns>
+    private static async Task<int?> PurgeAsync(
+        IHistoryStore store, Caller caller, HistoryPage page, CancellationToken cancellation)
+    {
+        var purged = 0;
+        foreach (var chunk in page.Keys.Where(one => one.History.HasStoredPast).Chunk(Parallel))
         {
             var results = await Task.WhenAll(
                 chunk.Select(one => store.PurgeAsync(StoreEngine.Stored(caller, one.Key), cancellation)));
-            if (results.Contains(null)) return NoAnswer;
+            if (results.Contains(null)) return null;
             purged += results.Count(had => had is true);
         }
-        return (purged, listed.Value.Cursor);
+        return purged;
     }
+}
+
+/// <summary>What a purge, or one of its steps, has removed and left.</summary>
+/// <param name="Keys">How many keys had earlier revisions.</param>
+/// <param name="Unreached">The voters that may still hold some.</param>
+public sealed record Purged(int Keys, IReadOnlyList<NodeId> Unreached)
+{
+    /// <summary>For the next step; null after the last.</summary>
+    public string? Cursor { get; init; }
+
+    /// <summary>After a purge of all ordinary keys: the applications that keep histories of their own.</summary>
+    public IReadOnlyList<string> Applications { get; init; } = [];
 }

@@ -79,7 +79,11 @@ public static class Snapshots
             Checked(await engine.ListPoliciesAsync(caller, cancellation));
 
         public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
-            Checked(await engine.ApplicationsAsync(caller, cancellation));
+        [
+            .. Checked(await engine.ApplicationsAsync(caller, cancellation))
+                .Union(Checked(await engine.ApplicationsWithHistoriesAsync(caller, cancellation)))
+                .OrderBy(Applications.PrefixOf, KeyOrder.Instance),
+        ];
 
         public async Task<long?> HighestRevisionAsync(CancellationToken cancellation) =>
             await engine.HighestRevisionAsync(caller, cancellation) is { Refusal: null } floor ? floor.Value : null;

@@ -7,7 +7,8 @@ import { el } from './dom.js';
 export async function offerApplications(place) {
   let names = [];
   try {
-    names = (await (await send('GET', '/_/apps')).json()).applications;
+    const { applications, onlyHistories = [] } = await (await send('GET', '/_/apps')).json();
+    names = [...applications, ...onlyHistories];
   } catch {
     // A token that is limited to some keys cannot list them.
   }

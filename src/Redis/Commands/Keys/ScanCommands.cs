@@ -53,7 +53,7 @@ internal static class ScanCommands
         });
     }
 
-    /// <summary>Deletes the keys of a caller's database, page by page.</summary>
+    /// <summary>Deletes the keys of a caller's database and their histories, page by page.</summary>
     public static async Task DeleteAllAsync(RedisCall call, Caller caller)
     {
         for (string? after = null; ;)
@@ -62,8 +62,9 @@ internal static class ScanCommands
             foreach (var some in page.Keys.Chunk(RedisLimits.Window))
                 await Task.WhenAll(some.Select(async listed => CommandException.Checked(
                     await call.Node.Engine.ChangeAsync(caller, listed.Key, Change.Delete(default), default))));
-            if ((after = page.Cursor) is null) return;
+            if ((after = page.Cursor) is null) break;
         }
+        CommandException.Checked(await call.Node.Engine.PurgeClearedAsync(caller));
     }
 
     /// <summary>In the order of a checksum, which is the cursor: it is valid at every node, whatever changes.</summary>

@@ -46,6 +46,9 @@ internal sealed class KeyHistories(
         return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
     }
 
+    public Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
+        StaleReplicas.FindAsync(cluster, keys);
+
     public bool MayCover(Key key) => cluster.Policies.Current is not { } table || table.RuleOf(key).Keeps;
 
     /// <summary>A clear takes the histories of the ordinary keys, so their policies count from the last one.</summary>

@@ -1,0 +1,52 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>A majority completes a purge. This finds the other replicas that it has not reached (rule R135).</summary>
+internal static class StaleReplicas
+{
+    /// <summary>Milliseconds between two looks at a replica that is behind: usually its accept is in flight.</summary>
+    private static readonly int[] Pauses = [5, 20, 75, 300, 600];
+
+    /// <summary>A full replica has probably refused the entry, and must not slow down each step of a purge.</summary>
+    private const int PausesIfFull = 3;
+
+    /// <returns>The voters that do not answer, or hold an older entry of one of the keys than a majority.</returns>
+    public static async Task<IReadOnlyList<NodeId>> FindAsync(ClusterContext cluster, IReadOnlyList<Key> keys)
+    {
+        var quorum = cluster.Replicas.Quorum;
+        var links = cluster.Replicas.LinksOf(quorum);
+        var request = new PeerRequest.Ballots(keys) { ConfigurationEpoch = quorum.ConfigurationEpoch };
+        var first = await Task.WhenAll(links.Select(AskAsync));
+        var wanted = keys.Select((_, index) => HighestOfMajority(index)).ToArray();
+        var reached = await Task.WhenAll(links.Zip(first, CatchesUpAsync));
+        return (quorum.Members - NodesWhere(link => reached[link])).ToArray();
+
+        async Task<IReadOnlyList<HeldBallot>?> AskAsync(IReplicaLink link) =>
+            await link.AskAsync(request, cluster) is PeerReply.Ballots { Held: var held } && held.Count == keys.Count
+                ? held
+                : null;
+
+        NodeSet NodesWhere(Func<int, bool> holds) => NodeSet.Of(links.Where((_, i) => holds(i)).Select(l => l.Node));
+
+        // A replica that is silent now may have been one of the majority.
+        Ballot HighestOfMajority(int key) => first.Select(held => held?[key].Accepted ?? Ballot.None)
+            .Where(ballot => quorum.IsMet(NodesWhere(link => !(first[link]?[key].Accepted < ballot))))
+            .Append(Ballot.None).Max();
+
+        bool IsCurrent(IReadOnlyList<HeldBallot> held) =>
+            held.Zip(wanted).All(pair => !pair.First.HasValue || pair.First.Accepted >= pair.Second);
+
+        async Task<bool> CatchesUpAsync(IReplicaLink link, IReadOnlyList<HeldBallot>? held)
+        {
+            foreach (var pause in link.HasRoom ? Pauses : Pauses[..PausesIfFull])
+            {
+                if (held is null || IsCurrent(held)) break;
+                await cluster.Clock.PauseAsync(pause, CancellationToken.None);
+                held = await AskAsync(link);
+            }
+            return held is not null && IsCurrent(held);
+        }
+    }
+}
