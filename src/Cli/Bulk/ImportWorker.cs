@@ -15,11 +15,15 @@ internal sealed class ImportWorker(
     private static readonly Value AnyHead = new("0"u8.ToArray(), Value.Json);
 
     private readonly StoredValues _stored = new(client, servers);
+    private readonly UnchangedLines _unchanged = new(client, servers);
 
     /// <param name="lines">Lines whose keys all differ.</param>
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
     public async Task StoreAsync(IReadOnlyList<ImportLine> lines, CancellationToken cancellation)
     {
+        var unchanged = await _unchanged.FindAsync(lines, cancellation);
+        foreach (var line in unchanged) ended(line, LineEnd.Present);
+        if (unchanged.Length > 0) lines = [.. lines.ExceptBy(unchanged.Select(line => line.Key), line => line.Key)];
         var earlier = await DropStoredAsync([.. lines.Where(line => line.Number <= resumed)], cancellation);
         var occupied = new List<ImportLine>();
         await PutAsync([.. earlier, .. lines.Where(line => line.Number > resumed)], occupied, cancellation);

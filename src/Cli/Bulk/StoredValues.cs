@@ -28,6 +28,22 @@ internal sealed class StoredValues(StoreClient client, ServerChoice servers, str
         return all;
     }
 
+    /// <summary>Whether each entry is stored exactly so, including its time of expiry.</summary>
+    /// <exception cref="CliException">No server answered.</exception>
+    public async Task<bool[]> HasExactlyAsync(IReadOnlyList<BulkEntry> entries, CancellationToken cancellation)
+    {
+        var found = await CompareInBatchAsync([.. entries.Select(entry => (entry.Key, entry.Value))], cancellation);
+        var isSame = new bool[entries.Count];
+        var present = Enumerable.Range(0, entries.Count).Where(i => found[i] != Stored.Nothing);
+        foreach (var some in present.Chunk(LinePuts.ShortBatch))
+            await Task.WhenAll(some.Select(async i => isSame[i] = await HasAsync(entries[i])));
+        return isSame;
+
+        async Task<bool> HasAsync(BulkEntry entry) =>
+            await GetAsync(entry.Key, cancellation) is var (value, expiresAt) && value.Equals(entry.Value)
+            && expiresAt?.ToUnixTimeMilliseconds() == entry.ExpiresAt?.ToUnixTimeMilliseconds();
+    }
+
     private static Stored Compare((string Key, Value Value) entry, Value current) =>
         current.Equals(entry.Value) || (SequenceKeys.PrefixOfHead(entry.Key) is not null
             && SequenceKeys.PositionIn(current) >= SequenceKeys.PositionIn(entry.Value))
@@ -59,11 +75,14 @@ internal sealed class StoredValues(StoreClient client, ServerChoice servers, str
             })];
     }
 
-    private async Task<Stored> CompareAloneAsync((string Key, Value Value) entry, CancellationToken cancellation)
+    private async Task<Stored> CompareAloneAsync((string Key, Value Value) entry, CancellationToken cancellation) =>
+        await GetAsync(entry.Key, cancellation) is var (value, _) ? Compare(entry, value) : Stored.Nothing;
+
+    private async Task<(Value Value, DateTimeOffset? ExpiresAt)?> GetAsync(string key, CancellationToken cancellation)
     {
-        var get = KeyRequests.Get(Key.Existing(entry.Key), raw: true) with { Application = application };
+        var get = KeyRequests.Get(Key.Existing(key), raw: true) with { Application = application };
         var reply = await client.SendAsync(servers, get, cancellation);
         if (reply.Status is 401 or >= 500) throw StoreClient.FailureOf(reply);
-        return reply.Succeeded ? Compare(entry, new(reply.Body, reply.ContentType ?? Value.Binary)) : Stored.Nothing;
+        return reply.Succeeded ? (new(reply.Body, reply.ContentType ?? Value.Binary), reply.ExpiresAt) : null;
     }
 }
