@@ -1,13 +1,16 @@
 namespace OrleansKv.Cli.Store;
 
-/// <summary>The difference between two texts, line by line, from their longest common subsequence.</summary>
+/// <summary>The difference between two texts, line by line, by the algorithm of E. Myers (1986).</summary>
 internal static class LineDiff
 {
     /// <summary>Unchanged lines that are shown before and after a change.</summary>
     private const int Context = 3;
 
-    /// <summary>Bounds the table at 16 MiB. Beyond that, the part that differs is shown as replaced whole.</summary>
-    private const int MaxCells = 4 * 1024 * 1024;
+    /// <summary>
+    /// Edits in one search, which bounds its table at 8 MiB. The next search starts where that one got furthest, so
+    /// the result may then be longer than necessary.
+    /// </summary>
+    private const int MaxEdits = 2048;
 
     /// <returns>
     /// Lines that begin with "-" if removed, "+" if added, or a space; "..." stands for further unchanged lines. Empty
@@ -15,46 +18,61 @@ internal static class LineDiff
     /// </returns>
     public static List<string> Of(string[] before, string[] after)
     {
-        var head = before.AsSpan().CommonPrefixLength(after);
-        var tail = before.Skip(head).Reverse().Zip(after.Skip(head).Reverse())
-            .TakeWhile(pair => pair.First == pair.Second).Count();
-        string[] all =
-        [
-            .. Marked(' ', before[..head]), .. Compare(before[head..^tail], after[head..^tail]),
-            .. Marked(' ', before[^tail..]),
-        ];
-        return all.Any(IsChange) ? NearChanges(all) : [];
+        var (all, i, j) = (new List<string>(), 0, 0);
+        foreach (var (left, right) in CommonLines(before, after).Append((before.Length, after.Length)))
+        {
+            all.AddRange([.. Marked('-', before[i..left]), .. Marked('+', after[j..right])]);
+            if (left < before.Length) all.Add($" {before[left]}");
+            (i, j) = (left + 1, right + 1);
+        }
+        return all.Exists(IsChange) ? NearChanges([.. all]) : [];
     }
 
-    private static IEnumerable<string> Compare(string[] before, string[] after)
+    /// <summary>The places of the unchanged lines. A line that only one text has is left out of the search.</summary>
+    private static IEnumerable<(int Before, int After)> CommonLines(string[] before, string[] after)
     {
-        var (lines, i, j) = (new List<string>(), 0, 0);
-        if ((before.Length + 1L) * (after.Length + 1) <= MaxCells)
+        var (left, right) = (SharedPlaces(before, [.. after]), SharedPlaces(after, [.. before]));
+        string[] a = [.. left.Select(at => before[at])], b = [.. right.Select(at => after[at])];
+        for (var (i, j) = (0, 0); i < a.Length && j < b.Length;)
         {
-            var common = CommonLengths(before, after);
-            while (i < before.Length && j < after.Length)
+            var (pairs, x, y) = Search(a.AsSpan(i), b.AsSpan(j));
+            foreach (var pair in pairs) yield return (left[i + pair.X], right[j + pair.Y]);
+            (i, j) = (i + x, j + y);
+        }
+
+        static int[] SharedPlaces(string[] lines, HashSet<string> others) =>
+            [.. Enumerable.Range(0, lines.Length).Where(at => others.Contains(lines[at]))];
+    }
+
+    /// <returns>The equal lines on the best path, in order, and the point at which that path ends.</returns>
+    private static (Stack<(int X, int Y)> Pairs, int X, int Y) Search(ReadOnlySpan<string> a, ReadOnlySpan<string> b)
+    {
+        // At [d][r], how far a path gets in 'a' with d edits, of which r remove a line and the others add one.
+        var reach = new List<int[]>();
+        var best = (Edits: 0, Removed: 0, X: 0, Y: 0);
+        for (var d = 0; d <= MaxEdits && best.X + best.Y < a.Length + b.Length; d++)
+        {
+            reach.Add(new int[d + 1]);
+            for (var r = 0; r <= d; r++)
             {
-                if (before[i] == after[j])
-                {
-                    lines.Add($" {before[i++]}");
-                    j++;
-                }
-                else lines.Add(common[i + 1][j] >= common[i][j + 1] ? $"-{before[i++]}" : $"+{after[j++]}");
+                var x = StartOf(d, r);
+                var y = x + d - (2 * r);
+                while (x < a.Length && y < b.Length && a[x] == b[y]) (x, y) = (x + 1, y + 1);
+                reach[d][r] = x;
+                if (x <= a.Length && y <= b.Length && x + y > best.X + best.Y) best = (d, r, x, y);
             }
         }
-        return [.. lines, .. Marked('-', before[i..]), .. Marked('+', after[j..])];
-    }
+        var pairs = new Stack<(int, int)>();
+        for (var (d, r) = (best.Edits, best.Removed); d >= 0; d--)
+        {
+            for (var x = reach[d][r] - 1; x >= StartOf(d, r); x--) pairs.Push((x, x + d - (2 * r)));
+            if (Removes(d, r)) r--;
+        }
+        return (pairs, best.X, best.Y);
 
-    /// <returns>At [i][j], how many lines before[i..] and after[j..] have in common.</returns>
-    private static int[][] CommonLengths(string[] before, string[] after)
-    {
-        int[][] common = [.. Enumerable.Range(0, before.Length + 1).Select(_ => new int[after.Length + 1])];
-        for (var i = before.Length - 1; i >= 0; i--)
-            for (var j = after.Length - 1; j >= 0; j--)
-                common[i][j] = before[i] == after[j]
-                    ? common[i + 1][j + 1] + 1
-                    : Math.Max(common[i + 1][j], common[i][j + 1]);
-        return common;
+        bool Removes(int d, int r) => r > 0 && (r == d || reach[d - 1][r - 1] >= reach[d - 1][r]);
+
+        int StartOf(int d, int r) => d == 0 ? 0 : Removes(d, r) ? reach[d - 1][r - 1] + 1 : reach[d - 1][r];
     }
 
     private static List<string> NearChanges(string[] all)

@@ -65,7 +65,8 @@ function list({ revisions, cut, detail }, context) {
     compare(comparison, revisions[at], current, context);
   };
   const rows = revisions.map((one, at) => el('tr', {},
-    el('td', {}, count(one.revision)), el('td', {}, one.time ? time(one.time) : NONE), el('td', {}, WORDS[one.kind]),
+    el('td', {}, count(one.revision)), el('td', { class: 'time' }, one.time ? time(one.time) : NONE),
+    el('td', {}, WORDS[one.kind]),
     el('td', { class: 'preview' }, one.preview),
     el('td', {}, at === 0 ? 'Current' : el('button', {
       onclick: () => choose(at), 'aria-label': `Compare revision ${one.revision}`,

@@ -5,7 +5,7 @@ const STEPS = [['day', 86400], ['h', 3600], ['min', 60], ['s', 1]];
 
 // One locale for the whole page: its words are English.
 const whole = new Intl.NumberFormat('en');
-const clock = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+const clock = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
 export const NONE = '–';
 

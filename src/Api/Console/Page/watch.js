@@ -110,7 +110,7 @@ export function showWatch(main, prefix, leaving) {
     const key = members.key && JSON.parse(members.key);
     const text = encoding ? '(bytes)' : value.startsWith('"') ? JSON.parse(value) : shortJson(value, PREVIEW);
     rows.prepend(el('tr', { 'data-event': name },
-      el('td', { class: 'time' }, new Date().toLocaleTimeString('en-GB')),
+      el('td', { class: 'time' }, new Date().toLocaleTimeString('en-GB', { timeStyle: 'long' })),
       el('td', { class: 'change' }, el('span', { 'aria-hidden': 'true' }, sign), word),
       el('td', { class: 'key' }, key && el('a', { href: keyAddress(key) }, el('bdi', {}, visible(key)))),
       el('td', { class: 'number' }, revision === undefined ? '' : count(BigInt(revision))),
