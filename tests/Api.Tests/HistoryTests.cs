@@ -120,6 +120,15 @@ public sealed class HistoryTests : ApiTest
         Assert.Equal("""{"policies":[]}""", (await GetAsync(InShop)).Text);
     }
 
+    [Theory, InlineData("s/*", "s/"), InlineData("%2A", ""), InlineData("s/**", "s/*")]
+    public async Task A_star_at_the_end_of_a_policy_means_what_it_means_in_kv(string given, string prefix)
+    {
+        (await Node.SendAsync("PUT", $"{Policies}?prefix={given}&count=3")).Is(204);
+        Assert.Contains($"\"prefix\":\"{prefix}\",", (await GetAsync(Policies)).Text);
+        (await DeleteAsync($"{Policies}?prefix={given}")).Is(204);
+        (await DeleteAsync($"/_/histories?prefix={given}")).IsProblem(400, "bad-request");
+    }
+
     [Fact]
     public async Task A_watch_of_histories_confirms_the_request_and_sends_predecessors_and_gaps()
     {

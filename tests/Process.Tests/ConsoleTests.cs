@@ -65,6 +65,25 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task A_history_fits_a_phone_and_shows_only_the_changed_lines_of_a_long_value()
+    {
+        var middle = string.Join('\n', Enumerable.Range(0, 2200));
+        await kv.OkAsync("history keep kept/ --count 5");
+        foreach (var end in new[] { "old", "new" }) await kv.OkAsync("set kept/long @-", $"{end}\n{middle}\n{end}");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/kept/long");
+        await page.ClickAsync(".detail button", "History");
+        await page.SeesAsync(".diff ins", "+new");
+        await page.ResizeAsync(390);
+        await page.RunAsync("""
+            const list = document.querySelector('.revisions');
+            document.querySelector('.hint').textContent = [
+              document.querySelectorAll('.diff del').length, list.scrollWidth <= list.clientWidth,
+              list.querySelector('.preview').offsetWidth > 200, /:\d\d [A-Z]/.test(list.textContent)];
+            """);
+        await page.SeesAsync(".hint", "2,true,true,true");
+    }
+
+    [ChromiumFact]
     public async Task A_JSON_file_is_stored_as_it_is()
     {
         const string Json = """{"value": 5}""";

@@ -16,7 +16,7 @@ public sealed class KeyHistoryTests
     }
 
     /// <summary>A watch also receives every kept revision in order, wherever it resumes.</summary>
-    [Theory, InlineData(""), InlineData(HistoryRun.Watched)]
+    [Theory, InlineData(""), InlineData(HistoryRun.Watched), InlineData(HistoryRun.Full)]
     public void Every_history_is_the_kept_tail_of_the_chosen_changes_whatever_happens(string theme)
     {
         var (first, count) = Seeds.Asked(usually: 1, inLongRuns: 300);

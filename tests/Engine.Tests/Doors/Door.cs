@@ -158,6 +158,9 @@ public sealed class RedisDoor(string address, string caFile, string token) : Doo
         }
     }
 
+    public async Task FlushAsync(int database) =>
+        await (_connection ??= await ConnectAsync()).GetDatabase(database).ExecuteAsync("FLUSHDB");
+
     /// <summary>Sends a SET for each value, all in one pipeline.</summary>
     public async Task SetAllAsync(string key, params string[] values)
     {
@@ -199,6 +202,7 @@ public sealed class RedisDoor(string address, string caFile, string token) : Doo
         {
             EndPoints = { address },
             Ssl = true,
+            AllowAdmin = true,
             Password = token,
             CheckCertificateRevocation = false,
             ConnectTimeout = patience,
@@ -249,10 +253,12 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
         return Of(transaction, result);
     }
 
-    public async Task<(int Code, string Out, string Error)> RunAsync(string[] arguments)
+    /// <param name="typed">What a user types at the terminal; null: there is none.</param>
+    public async Task<(int Code, string Out, string Error)> RunAsync(string[] arguments, string? typed = null)
     {
-        var terminal = NewTerminal();
-        var code = await terminal.RunAsync([.. arguments, "--server", server]);
+        var terminal = NewTerminal(typed);
+        var code = await Cli.App.RunAsync(
+            [.. arguments, "--server", server], terminal.Terminal with { Keyboard = new(() => default, () => false) });
         return (code, $"{terminal.Out}".ReplaceLineEndings("\n").TrimEnd('\n'), $"{terminal.Error}");
     }
 
@@ -281,8 +287,10 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
             : $"{terminal.Error}".Contains("this token allows", StringComparison.Ordinal) ? Forbidden : Refused;
     }
 
-    private FakeTerminal NewTerminal() => new()
+    private FakeTerminal NewTerminal(string? typed = null) => new()
     {
+        Input = typed ?? "",
+        IsTerminal = typed is not null,
         Environment = { ["KV_HOME"] = folder["home"], ["KV_CA"] = caFile, ["KV_TOKEN"] = token },
     };
 

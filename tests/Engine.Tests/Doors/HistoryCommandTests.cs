@@ -153,6 +153,52 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
         await FailsAsync($"restore {_folder["backup"]} {Saved} --key deleted", 2, "has no key");
     }
 
+    [Theory, InlineData("kv", 7), InlineData("Redis", 8)]
+    public async Task A_clear_of_an_application_drops_the_histories_that_a_purge_only_names(string door, int database)
+    {
+        var name = $"redis.db{database}";
+        var own = $"--application {name}";
+        await OkAsync($"history keep * --count 3 {own}");
+        await OkAsync($"set deleted secret {own}");
+        await OkAsync($"del deleted {own}");
+        await FailsAsync("du", 0, name);
+        await FailsAsync("history purge --prefix * --yes", 0, name);
+
+        await OkAsync($"set present secret {own}");
+        await (door == "kv" ? OkAsync($"clear --yes {own}") : ((RedisDoor)node.Open(door)).FlushAsync(database));
+        foreach (var key in new[] { "deleted", "present" })
+            Assert.DoesNotContain("secret", await OkAsync($"history {key} {own}"));
+        Assert.DoesNotContain(name, (await RunAsync("history purge --prefix * --yes")).Error);
+    }
+
+    [Theory]
+    [InlineData("s1/ --count 3"), InlineData("s2/ --count 9 --age 90d"), InlineData("s3/longer/ --count 3")]
+    public async Task A_keep_that_shortens_a_history_asks_in_a_terminal_and_otherwise_warns(string shorter)
+    {
+        Assert.Empty((await RunAsync($"history keep {shorter[..3]} --count 4")).Error);
+        var (command, before) = ($"history keep {shorter}", await OkAsync("history policies"));
+        Assert.Equal(1, (await ((CommandDoor)node.Open("kv")).RunAsync(command.Split(' '), typed: "n\n")).Code);
+        Assert.Equal(before, await OkAsync("history policies"));
+        await FailsAsync(command, 0, "This shortens the history");
+        Assert.Empty((await RunAsync(command)).Error);
+    }
+
+    [Fact]
+    public async Task An_import_leaves_a_key_with_a_history_alone_unless_its_value_type_or_expiry_would_change()
+    {
+        string[] keys = ["h/i/same", "h/i/dated", "h/i/value", "h/i/type", "h/i/expiry"];
+        await File.WriteAllLinesAsync(_folder["in.jsonl"], keys.Select(key => key == "h/i/dated"
+            ? $$"""{"key":"{{key}}","value":1,"expiresAt":"2099-01-01T00:00:00Z"}"""
+            : $$"""{"key":"{{key}}","value":1}"""));
+        await OkAsync($"import {_folder["in.jsonl"]}");
+        await OkAsync("set h/i/value 2 --type application/json");
+        await OkAsync("set h/i/type 1 --type text/plain");
+        await OkAsync("touch h/i/expiry 3600");
+
+        await FailsAsync($"import {_folder["in.jsonl"]}", 0, "Imported 5 of 5");
+        Assert.Equal([1, 1, 3, 3, 3], (await Task.WhenAll(keys.Select(HistoryAsync))).Select(kept => kept.Length));
+    }
+
     private async Task<JsonElement[]> HistoryAsync(string key) =>
         [.. (await OkAsync($"history {key} --json")).Split('\n').Select(line => JsonElement.Parse(line))];
 

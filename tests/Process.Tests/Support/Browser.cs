@@ -102,6 +102,9 @@ internal sealed class Browser : IAsyncDisposable
     /// <summary>Types into the field that has the focus.</summary>
     public Task TypeAsync(string text) => CallAsync("Input.insertText", new { text });
 
+    public Task ResizeAsync(int width) => CallAsync(
+        "Emulation.setDeviceMetricsOverride", new { width, height = 800, deviceScaleFactor = 1, mobile = true });
+
     /// <summary>Selects all text of a field, and types over it.</summary>
     public async Task ReplaceAsync(string selector, string text)
     {

@@ -21,7 +21,9 @@ public sealed class HistoryTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await HostCluster.FormedAsync("A", "B", "C");
+        _cluster = new("A", "B", "C");
+        _cluster.Gates["A"] = new(_cluster.Disks["A"]);
+        await _cluster.FormAsync();
         _engine = EngineOf(_cluster["A"]);
     }
 
@@ -84,7 +86,7 @@ public sealed class HistoryTests : IAsyncLifetime
         var first = (await _engine.ListHistoriesAsync(Shop, new("", null, 1), default)).Value;
         var second = (await _engine.ListHistoriesAsync(Shop, new("", first.Cursor, 1), default)).Value;
         Assert.Equal(["f/deleted", "f/living"], first.Keys.Concat(second.Keys).Select(listed => listed.Key.Text));
-        Assert.Equal((2, null), (await _engine.PurgeHistoriesAsync(Shop, "f/", null, default)).Value);
+        Assert.Equal(2, (await _engine.PurgeHistoriesAsync(Shop, "f/", null, default)).Value.Keys);
         Assert.Equal(new("f/", true, 1, "f/living1".Length), await FolderAsync(Shop));
 
         async Task<FolderEntry> FolderAsync(Caller caller) => Assert.Single(
@@ -140,13 +142,58 @@ public sealed class HistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Edits_that_wait_for_each_other_get_a_revision_each()
+    public async Task Edits_that_wait_for_each_other_get_a_revision_each_and_share_their_accepts()
     {
-        await KeepAsync(Admin, "", count: 50);
+        await KeepAsync(Admin, "", count: 200);
         var (editor, key) = (new KeyEditor(_engine), Key.From("k"));
+        var accepts = 0;
+        _cluster["A"].Replica.Committed += batch => accepts += batch.Rows.ContainsKey(key) ? 1 : 0;
         await Task.WhenAll(
-            Enumerable.Range(0, 20).Select(_ => editor.EditAsync(Admin, key, draft => draft.Increment(1)).AsTask()));
-        Assert.Equal(20, (await _engine.GetHistoryAsync(Admin, key, default)).Value.Revisions.Count);
+            Enumerable.Range(0, 100).Select(_ => editor.EditAsync(Admin, key, draft => draft.Increment(1)).AsTask()));
+        Assert.Equal(
+            Enumerable.Range(1, 100).Reverse().Select(sum => $"{sum}"),
+            (await _engine.GetHistoryAsync(Admin, key, default)).Value.Revisions.Select(
+                kept => System.Text.Encoding.UTF8.GetString(kept.Value!.Bytes.Span)));
+        Assert.InRange(accepts, 1, 60);
+    }
+
+    [Fact]
+    public async Task A_transaction_on_large_histories_is_refused_before_it_locks_but_may_read_them()
+    {
+        await KeepAsync(Admin, "");
+        Key[] keys = [.. Enumerable.Range(0, 20).Select(i => Key.From($"k{i}"))];
+        var large = new string('x', 900_000);
+        foreach (var key in keys) await PutAsync(Admin, key.Text, large, "1");
+        await _cluster.ReplicatedAsync(keys.Select(key => key.Text));
+        var locks = 0;
+        _cluster["A"].Replica.Committed += batch => locks += batch.Rows.Count(row => row.Value?.Entry?.Lock != null);
+
+        var plan = new TransactionPlan(keys, new HashSet<int> { 0 }, (_, _) => new(TransactionDecision.None));
+        var refused = (await _engine.TransactAsync(Admin, plan, default)).Value;
+        Assert.Contains("histories", Assert.IsType<WriteResult.TooLong>(refused).Reason);
+        Assert.Equal(20, (await _engine.ReadTogetherAsync(Admin, keys, default)).Value.Count);
+        Assert.Equal(0, locks);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_take_and_a_count_read_no_deleted_key_that_keeps_a_history(bool descending)
+    {
+        const int Deleted = 300;
+        await KeepAsync(Admin, "q/");
+        await Task.WhenAll(Enumerable.Range(100, Deleted).Select(i => PutAsync(Admin, $"q/{i}", "job", null)));
+        var (range, gate) = (new ListQuery("q/", null, 1) { Descending = descending }, _cluster.Gates["A"]);
+        await Poll.UntilAsync("few rows are read", async () =>
+        {
+            var before = gate.Scanned;
+            await PutAsync(Admin, descending ? "q/0" : "q/9", "job");
+            Assert.Equal(1, (await _engine.ListAsync(Admin, Count(), default)).Value.Count);
+            Assert.NotNull((await _engine.TakeAsync(Admin, range, null, _ => 0, default)).Value);
+            Assert.Null((await _engine.TakeAsync(Admin, range, null, _ => 0, default)).Value);
+            return gate.Scanned - before < Deleted / 2;
+        });
+        Assert.Equal(Deleted, (await _engine.ListHistoriesAsync(Admin, new("", null, 999), default)).Value.Keys.Count);
+
+        static ListQuery Count() => new("q/", null, 1) { Mode = ListMode.Count };
     }
 
     [Fact]

@@ -71,10 +71,15 @@ internal sealed class HostCluster : IAsyncDisposable
     public static async Task<HostCluster> FormedAsync(ReplicationTiming timing, params string[] names)
     {
         var cluster = new HostCluster(names) { Timing = timing };
-        foreach (var name in names) await cluster.StartAsync(name);
-        await cluster.ReadyAsync(names);
-        await cluster.AllVoteAsync();
+        await cluster.FormAsync();
         return cluster;
+    }
+
+    public async Task FormAsync()
+    {
+        foreach (var name in Disks.Keys) await StartAsync(name);
+        await ReadyAsync([.. Disks.Keys]);
+        await AllVoteAsync();
     }
 
     /// <summary>A key that the node owns while A, B and C are up.</summary>

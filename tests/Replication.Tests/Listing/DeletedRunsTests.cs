@@ -32,6 +32,7 @@ public sealed class DeletedRunsTests
     {
         var (random, runs, keys) = (new Random(shortest), new DeletedRuns(), Samples.Keys(600).ToList());
         var (valued, skipped) = (new HashSet<Key>(), 0);
+        var withHistory = new HashSet<Key>();
         runs.ShortestRun = shortest;
         for (var step = 0; step < 300; step++)
         {
@@ -46,13 +47,16 @@ public sealed class DeletedRunsTests
             if (random.Next(2) == 0) runs.Committed(new());
             Store();
             runs.Committed(new());
-            runs.EndProof(span, rows, unproven);
+            runs.EndProof(span, rows, unproven, hasHistories: step % 7 == 0);
+            withHistory.ExceptWith(rows);
+            if (step % 7 == 0) withHistory.UnionWith(rows);
 
             Assert.DoesNotContain(valued, runs.Contains);
             skipped += keys.Count(runs.Contains);
             var open = keys.Where(key => !runs.Contains(key)).ToList();
             Assert.Equal(open, InGaps(descending: false));
             Assert.Equal(open, InGaps(descending: true));
+            Assert.Empty(withHistory.Union(open).Except(InGaps(descending: step % 2 == 0, skipsHistories: false)));
         }
         Assert.InRange(skipped / 300, 200, 600);
 
@@ -63,10 +67,10 @@ public sealed class DeletedRunsTests
             runs.Storing(key);
         }
 
-        IEnumerable<Key> InGaps(bool descending)
+        IEnumerable<Key> InGaps(bool descending, bool skipsHistories = true)
         {
             var (gaps, rest) = (new List<KeySpan>(), KeySpan.All);
-            while (runs.FirstGap(rest, descending) is { IsEmpty: false } gap)
+            while (runs.FirstGap(rest, descending, skipsHistories) is { IsEmpty: false } gap)
             {
                 gaps.Add(gap);
                 if ((descending ? gap.From : gap.To) is not { } end) break;

@@ -48,7 +48,7 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
             case WriteResult.ConditionFailed failed:
                 (Outcome, Revision) = (Outcome.ConditionFailed, failed.Revision ?? 0);
                 break;
-            case WriteResult.NotApplied:
+            case WriteResult.NotApplied or WriteResult.InsufficientStorage:
             case WriteResult.WrongType: // a late one may meet the JSON that is put when the cluster has healed
                 IsVoid = true;
                 break;

@@ -7,7 +7,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>Wrong readings of histories and their policies (rules R130 to R139).</summary>
+/// <summary>Wrong readings of histories and of a full node (rules R111, R130 to R139, R142 to R145).</summary>
 internal static class HistoryMutants
 {
     private static readonly Edit ForgetsEarlierMembers =
@@ -23,6 +23,9 @@ internal static class HistoryMutants
 
     private static readonly Edit ReportsNoGap =
         new(typeof(RevisionTrail), "EventsOf", "previous > 0 &&", "previous < 0 &&");
+
+    private static readonly Edit FollowsNoPeer =
+        new(typeof(PeerFeeds), "Needed", "< DiskRoom.Full", "<= DiskRoom.Exhausted");
 
     public static IEnumerable<Mutant> All =>
     [
@@ -78,7 +81,34 @@ internal static class HistoryMutants
         Wrong("a token passes a key before its last revision", "AWatchResumesBetweenRevisions", new(
             typeof(Watcher), "NextAsync", "foreach (var revision in",
             "Advance(change.Change); foreach (var revision in")),
+        Wrong("a wider policy shows hidden revisions again", "AWiderPolicyShowsNothingAgain",
+            new(typeof(PolicyEdits), "WriteAsync", "table.Version != trimmed", "table.Version < trimmed")),
+        Wrong("a watch judges a restored revision by its time", "AWatchDeliversARestoredRevision",
+            new(typeof(RevisionTrail), "LastBeforeWatch", "? before : last", "? last : last")),
+        Wrong("a watch misses the changes that a restore replaced", "AWatchReportsWhatARestoreReplaced",
+            new(typeof(RevisionTrail), "LastChangeBetween", "before <= after + 1", "before > 0")),
+        Wrong("a listing of histories skips runs that have some", "OnlyListingsOfHistoriesReadDeletedKeys",
+            new(typeof(RunFinder), "ExtendAsync", "histories.Count > 0", "histories.Count < 0")),
+        AtRandom("among random changes, a full node watches only its replica", FollowsNoPeer) with
+        {
+            Check = typeof(ShellRun).FullName!,
+            Theme = "full-watches",
+        },
+        Full("a full node watches only its replica", "AWatchDeliversWhatItsReplicaRefuses", FollowsNoPeer),
+        Full("a watch passes an undecided entry of a peer", "AWatchSettlesWhatOnePeerHas",
+            new(typeof(SettlingReader), "SettleAsync", ">= changed.Accepted", ">= Ballot.None")),
+        Full("a stalled node keeps its watches", "AWatchEndsWithoutAMajority",
+            new(typeof(WatchHub), "Tick", "_stalledTicks + 1", "1")),
+        Full("a full replica stores every tombstone", "ATombstoneBringsNoRefusedValue",
+            new(typeof(Replication.Replicas.Replica), "AddsNoValue", "entry.IsBare", "entry.IsTombstone")),
+        Full("a node that is down counts as full", "ADeleteKeepsItsHistoryDuringARestart",
+            new(typeof(PolicyRounds), "Covered", "link.HasRoom", "link.HasRoom && link.IsReachable")),
+        Full("a purge has reached every replica that answers", "APurgeNamesTheReplicasThatItMissed",
+            new(typeof(StaleReplicas), "FindAsync", ">= pair.Second", ">= Ballot.None")),
     ];
+
+    private static Mutant Full(string name, string scenario, Edit edit) =>
+        Wrong(name, scenario, edit) with { Check = typeof(FullNodeScenarios).FullName! };
 
     private static Mutant AtRandom(string name, Edit edit) =>
         new(name, 20, edit) { Check = typeof(HistoryRun).FullName! };

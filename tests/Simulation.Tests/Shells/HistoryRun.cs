@@ -12,6 +12,9 @@ internal sealed class HistoryRun
     /// <summary>The theme in which the keys are also watched.</summary>
     public const string Watched = "watched";
 
+    /// <summary>The theme in which they are watched while one disk is full.</summary>
+    public const string Full = "full";
+
     private const int Clients = 8;
     private const int CallsPerClient = 20;
 
@@ -49,8 +52,9 @@ internal sealed class HistoryRun
             PauseEvery = dice.Pick(0, 800),
             PartitionEvery = dice.Pick(300, 2000),
             ClockError = dice.Pick(0, 7_200_000),
+            FullEvery = theme == Full ? 100 : 0,
         };
-        return Play(plan, script => new HistoryRun(script).Run(theme == Watched));
+        return Play(plan, script => new HistoryRun(script).Run(theme is Watched or Full));
     }
 
     private void Run(bool isWatched)
@@ -179,7 +183,8 @@ internal sealed class HistoryRun
     private void Watch(WatchQuery query)
     {
         var stream = new WatchStream(_world, _events.Add);
-        stream.Open(Dice.Pick([.. _world.Nodes]), query);
+        var staysAtFullNode = _world.IsCalm && _world.Plan.FullEvery > 0;
+        stream.Open(staysAtFullNode ? _world.Nodes[^1] : Dice.Pick([.. _world.Nodes]), query);
         _world.After(_world.IsCalm ? 1200 : Dice.Around(300), () =>
         {
             stream.Leave();

@@ -7,7 +7,7 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>Histories that meet stale nodes, locks, time, full disks and backups (rules R130 to R139).</summary>
+/// <summary>Histories that meet stale nodes, locks, time, full disks and backups (R130 to R139, R144, R145).</summary>
 internal static class HistoryScenarios
 {
     /// <summary>With transactions, the witness does not take the ids of nodes for expiries.</summary>
@@ -20,10 +20,11 @@ internal static class HistoryScenarios
         OverdueRevisionsAreHiddenAndTrimmed, AnEndedPolicyTakesItsHistories, APurgeWaitsForALock,
         ADeletedKeyIsErasedAfterItsHistory, AFullDiskTakesADeleteAndAPurge, TakesKeepNoValue, AClearDeletesHistories,
         AGroupKeepsEachMember, ABackupRestoresHistories, ARestoreLeavesALivingHistory, ALiftAddsNoRevision,
-        APurgeTakesHiddenRevisions, AWatchResumesBetweenRevisions,
+        APurgeTakesHiddenRevisions, AWatchResumesBetweenRevisions, AWiderPolicyShowsNothingAgain,
+        AWatchDeliversARestoredRevision, AWatchReportsWhatARestoreReplaced, OnlyListingsOfHistoriesReadDeletedKeys,
     }.ToDictionary(scenario => scenario.Method.Name);
 
-    private static readonly Caller Admin = new(Grant.Everything("a test"), DoorRules.Default);
+    public static readonly Caller Admin = new(Grant.Everything("a test"), DoorRules.Default);
 
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name) => Play(
@@ -47,7 +48,7 @@ internal static class HistoryScenarios
         s.Do(node ?? s.A, host => host.Store.Histories.ReadAsync(key, default))
             ?? throw new Violation(key, "a history is not served");
 
-    private static T Call<T>(this TransactionScript s, Func<StoreEngine, ValueTask<Result<T>>> call) => s.Do(
+    public static T Call<T>(this TransactionScript s, Func<StoreEngine, ValueTask<Result<T>>> call) => s.Do(
         s.A, async host => await call(new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime))) switch
     {
         { Refusal: { } refusal } => throw new Violation(null, refusal.Message),
@@ -55,14 +56,14 @@ internal static class HistoryScenarios
     };
 
     /// <param name="expected">The values, newest first, with a dash for a deletion; then why there are no more.</param>
-    private static void Shows(this TransactionScript s, Key key, string expected, ShellNode? node = null)
+    public static void Shows(this TransactionScript s, Key key, string expected, ShellNode? node = null)
     {
         var history = s.HistoryOf(key, node);
         var values = history.Revisions.Select(one => TransactionHistory.TextOf(one.Value) ?? "-");
         Expect(expected, string.Join(' ', values.Append($"{history.Cut}")), $"the history of {key}");
     }
 
-    private static void PutAll(this TransactionScript s, Key key, params int?[] values) =>
+    public static void PutAll(this TransactionScript s, Key key, params int?[] values) =>
         Array.ForEach(values, value => s.Put(key, value));
 
     /// <summary>The node proposes it itself, with its own copy of the policies.</summary>
@@ -201,7 +202,7 @@ internal static class HistoryScenarios
         s.Keep("", 5);
         s.Put(s.X, 1);
         s.Committed(s.X, 2);
-        Expect(true, s.Call(engine => engine.PurgeHistoryAsync(Admin, s.X, default)), "a purge");
+        Expect(1, s.Call(engine => engine.PurgeHistoryAsync(Admin, s.X, default)).Keys, "a purge");
         s.Shows(s.X, "2 Purge");
     }
 
@@ -213,7 +214,7 @@ internal static class HistoryScenarios
         s.PutAll(s.Y, 1, null);
         s.Pass(8100);
         s.Shows(s.Y, "- Age");
-        Expect((2, null), s.Call(engine => engine.PurgeHistoriesAsync(Admin, "", null, default)), "a purge");
+        Expect(2, s.Call(engine => engine.PurgeHistoriesAsync(Admin, "", null, default)).Keys, "a purge");
     }
 
     private static void ADeletedKeyIsErasedAfterItsHistory(TransactionScript s)
@@ -236,7 +237,7 @@ internal static class HistoryScenarios
         s.Pass(500);
         s.Put(s.X, null);
         s.Shows(s.X, "- FullDisk");
-        Expect((1, null), s.Call(engine => engine.PurgeHistoriesAsync(Admin, "", null, default)), "a purge");
+        Expect(1, s.Call(engine => engine.PurgeHistoriesAsync(Admin, "", null, default)).Keys, "a purge");
         s.UntilDisksKeep(s.Y, 0);
     }
 
@@ -328,6 +329,91 @@ internal static class HistoryScenarios
         s.Restore(backup);
         s.Shows(s.X, "2 - 3 2 1 None");
         s.Shows(s.Y, "- 1 None");
+    }
+
+    /// <summary>With the changes hidden, the background finds no key to trim.</summary>
+    private static void AWiderPolicyShowsNothingAgain(TransactionScript s)
+    {
+        s.World.HidesChanges = true;
+        s.Keep("", 5);
+        Check(() => End(""), () => s.Keep("", 5), "3 NoPolicy");
+        Check(() => s.Keep("", 1), () => s.Keep("", 5), "3 2 Count");
+        Check(() => s.Keep(s.X.Text, 1), () => End(s.X.Text), "3 2 Count");
+        Check(() => s.Keep("", 5, age: 1000), () => s.Keep(s.X.Text, 5), "3 Age");
+
+        void End(string prefix) => s.Call(engine => engine.EndPolicyAsync(Admin, prefix, default));
+
+        void Check(Action shorten, Action widen, string expected)
+        {
+            s.PutAll(s.X, 1, 2, 3);
+            s.Pass(1100);
+            shorten();
+            widen();
+            s.Shows(s.X, expected);
+        }
+    }
+
+    /// <summary>X still has the id of its restore when the watch reads it, and Y has not.</summary>
+    private static void AWatchDeliversARestoredRevision(TransactionScript s)
+    {
+        s.Keep("", 30);
+        s.PutAll(s.X, 1, 2);
+        s.PutAll(s.Y, 1, 2);
+        var backup = s.Backup();
+        s.Do(s.A, host => host.Store.ClearAsync(100, default).AsTask());
+        var events = s.EventsAfter(() =>
+        {
+            s.Restore(backup);
+            s.Put(s.X, 3);
+            for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.Y, 3);
+        });
+        Expect("2 3", events(s.X), "the events of X");
+        Expect("2 3 3", events(s.Y)[..5], "the first events of Y");
+    }
+
+    private static void AWatchReportsWhatARestoreReplaced(TransactionScript s)
+    {
+        s.Keep("", 5);
+        s.PutAll(s.X, 1, 2);
+        var backup = s.Backup();
+        var events = s.EventsAfter(() =>
+        {
+            s.Call(engine => engine.ChangeAsync(Admin, s.X, OperationTable.GetAndDelete.NewChange(), default));
+            s.Restore(backup);
+        });
+        Expect("Gap 2", events(s.X), "the events");
+    }
+
+    /// <returns>For a key, what a watch of histories receives that was away during the changes.</returns>
+    private static Func<Key, string> EventsAfter(this TransactionScript s, Action changes)
+    {
+        var (events, query) = (new List<WatchEvent>(), new WatchQuery("", Heartbeat: 200) { History = true });
+        s.Pass(100);
+        WatchUntil(WatchKind.Ready);
+        changes();
+        WatchUntil(WatchKind.Idle);
+        return key => string.Join(
+            ' ', events.Where(one => one.Key == key).Select(e => TransactionHistory.TextOf(e.Value) ?? $"{e.Kind}"));
+
+        void WatchUntil(WatchKind kind)
+        {
+            var stream = new WatchStream(s.World, events.Add);
+            stream.Open(s.B, query with { Token = events.LastOrDefault()?.Token });
+            s.Until($"the watch is {kind}", () => events.Exists(one => one.Kind == kind));
+            stream.Leave();
+        }
+    }
+
+    private static void OnlyListingsOfHistoriesReadDeletedKeys(TransactionScript s)
+    {
+        s.Keep("", 5);
+        foreach (var key in s.World.Keys) s.PutAll(key, 1, null);
+        s.Until("all are in runs", () => s.World.Nodes.All(node => s.World.Keys.All(node.Host!.Replica.Runs.Contains)));
+        var listed = s.Call(engine => engine.ListHistoriesAsync(Admin, new("", null, 9), default));
+        Expect(3, listed.Keys.Count, "the listed histories");
+        s.Put(s.Y, 2);
+        var taken = s.Call(engine => engine.TakeAsync(Admin, new("", null, 1), null, _ => 0, default));
+        Expect(s.Y, taken?.Entry?.Key, "the key that was taken");
     }
 
     private static void ALiftAddsNoRevision(TransactionScript s)

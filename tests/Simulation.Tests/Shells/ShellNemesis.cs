@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Simulation.Shells;
 
 /// <summary>
@@ -15,7 +17,11 @@ internal sealed class ShellNemesis(ShellWorld world)
         Repeat(world.Plan.PauseEvery, Pause);
         Repeat(world.Plan.PartitionEvery, node => world.Partition(node.Id, 500));
         if (world.Plan.ClockError > 0) Repeat(300, TurnClock);
+        if (world.Plan.FullEvery > 0) world.Repeat(world.Plan.FullEvery, Fill);
     }
+
+    /// <summary>Mostly full: with room, catch-up would soon hide what a watch has missed.</summary>
+    private void Fill() => world.Nodes[^1].Disk.Content.Room = world.Dice.Chance(0.9) ? DiskRoom.Full : DiskRoom.Ample;
 
     private void Repeat(long every, Action<ShellNode> trouble) =>
         world.Repeat(every, () => trouble(world.Dice.Pick([.. world.Nodes])));

@@ -122,6 +122,9 @@ internal sealed record ShellPlan(int Seed)
     public double Read { get; init; } = 0.3;
     public double Expiring { get; init; }
 
+    /// <summary>How often the disk of the last node becomes full, or gets room again; 0: never.</summary>
+    public long FullEvery { get; init; }
+
     /// <summary>Clients that watch all keys.</summary>
     public int Watchers { get; init; }
 

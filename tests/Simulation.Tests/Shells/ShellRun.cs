@@ -1,3 +1,5 @@
+using OrleansKv.Storage;
+
 namespace OrleansKv.Simulation.Shells;
 
 /// <summary>
@@ -100,6 +102,7 @@ internal sealed class ShellRun : ISimulation
         foreach (var node in _world.Nodes) Settle(node, isChosen: true);
         Settle("after the trouble");
         _world.Watchers.Demand("after the trouble");
+        _world.Nodes[^1].Disk.Content.Room = DiskRoom.Ample;
     }
 
     /// <summary>What the operator has begun must come to an end once all nodes are up.</summary>
@@ -177,7 +180,7 @@ internal sealed class ShellRun : ISimulation
             throw new Violation(null, "a node does not learn that its disk went backward");
     }
 
-    /// <summary>Without a word from a client all voters come to hold the same.</summary>
+    /// <summary>Without a word from a client all voters with room come to hold the same.</summary>
     private void Settle(string when)
     {
         if (_world.Loop.Run(HealTime, () => _world.Keys.All(Agree))) return;
@@ -186,8 +189,8 @@ internal sealed class ShellRun : ISimulation
         throw new Violation(key, $"the replicas do not agree {when}: {string.Join("; ", shown)}");
     }
 
-    private bool Agree(Key key) =>
-        _world.Nodes.Where(n => n.IsVoter).Select(n => n.Disk.Shows(key)).Distinct().Count() == 1;
+    private bool Agree(Key key) => _world.Nodes.Where(n => n.IsVoter && n.Disk.Content.Room == DiskRoom.Ample)
+        .Select(n => n.Disk.Shows(key)).Distinct().Count() == 1;
 
     /// <summary>A put and a get of every key at every voter that is up must succeed now.</summary>
     private void Serve()

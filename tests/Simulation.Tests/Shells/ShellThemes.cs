@@ -50,6 +50,7 @@ internal static class ShellThemes
             ["new-watches"] = WatchThemes.NewWatches,
             ["erased"] = WatchThemes.Erased,
             ["watches"] = WatchThemes.Any,
+            ["full-watches"] = plan => WatchThemes.Any(plan) with { FullEvery = 200, LosesDisk = false },
             ["upgrade"] = Upgrade,
             ["upgrade-and-nodes"] = plan => Upgrade(plan.Seed % 3 == 0 ? Replaced(plan) : Changes(plan)),
             ["unfinished-upgrade"] = UnfinishedUpgrade,

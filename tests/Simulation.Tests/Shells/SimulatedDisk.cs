@@ -22,6 +22,9 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     /// <summary>What its node must know of the other disks, by the rules.</summary>
     public RememberedDisks Remembered { get; } = new();
 
+    /// <summary>Milliseconds that each sync takes longer.</summary>
+    public long HangsFor { get; set; }
+
     public Guid Id => Content.Identity.DiskId;
 
     /// <summary>The next life's view of it, with the next boot number.</summary>
@@ -135,7 +138,7 @@ internal sealed class SimulatedStore(
     public void Commit(StoreBatch batch)
     {
         disk.Write(batch, seen());
-        writer().Wait(SyncTime());
+        writer().Wait(SyncTime() + disk.HangsFor);
         if (!world.IsCalm && world.Dice.Chance(world.Plan.SyncFails))
         {
             disk.Crash(); // what a failed sync left behind is unknown
