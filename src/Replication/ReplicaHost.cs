@@ -48,7 +48,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         var terms = new NodeTerms(options.Node, disk, _voters);
         Cluster = new(
             _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
-        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes));
+        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes)) { Budget = new(Cluster, Replica) };
         var quorum = new QuorumOperations(Cluster, Replica, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
         CatchUp = new(_links, Replica, quorum, Cluster, _voters, pace);

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 
@@ -173,6 +174,28 @@ public sealed class HistoryTests : IAsyncLifetime
         Assert.Contains("histories", Assert.IsType<WriteResult.TooLong>(refused).Reason);
         Assert.Equal(20, (await _engine.ReadTogetherAsync(Admin, keys, default)).Value.Count);
         Assert.Equal(0, locks);
+    }
+
+    [Fact]
+    public async Task Small_changes_of_large_histories_take_turns_and_other_keys_need_none()
+    {
+        await KeepAsync(Admin, "");
+        var (host, large) = (_cluster["A"], new string('x', 900_000));
+        string[] keys = [.. Enumerable.Range(0, 6).Select(i => $"k{i}")];
+        foreach (var key in keys) await PutAsync(Admin, key, large, "1");
+        await _cluster.ReplicatedAsync(keys);
+        var (budget, result) = (host.Proposers.Budget!, new TaskCompletionSource<Proposed>());
+        var call = new ProposerCall(null, host.Cluster.Clock.Deadline);
+        Assert.Null(budget.Join(Key.From("small"), call));
+        Task[] holders =
+            [.. keys[..4].Select(key => budget.RunAsync(budget.Join(Key.From(key), call)!, call, () => result.Task))];
+
+        var waiting = host.Proposers.ProposeAsync(Key.From(keys[4]), null, host.Cluster.Clock.Deadline);
+        var late = await host.Proposers.ProposeAsync(Key.From(keys[5]), null, host.Cluster.Clock.DeadlineIn(9)!.Value);
+        Assert.Contains("large histories", Assert.IsType<WriteResult.NotApplied>(late.Result).Reason);
+        result.SetResult(default);
+        await Task.WhenAll(holders).Soon();
+        Assert.IsType<WriteResult.Committed>((await waiting.Soon()).Result);
     }
 
     [Theory, InlineData(false), InlineData(true)]

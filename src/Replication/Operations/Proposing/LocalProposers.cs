@@ -20,6 +20,9 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
 
     public ProposerCache Cache => cache;
 
+    /// <summary>Null: large histories are not limited.</summary>
+    internal HistoryBudget? Budget { get; init; }
+
     public void Attach(IKeyGrains grains) => _grains = grains;
 
     /// <summary>Does nothing if the grains of a later silo were attached since.</summary>
@@ -34,7 +37,13 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
         RunAsync(key, new(null, deadline) { Step = lockStep });
 
-    private async Task<Proposed> RunAsync(Key key, ProposerCall call)
+    private Task<Proposed> RunAsync(Key key, ProposerCall call) =>
+        Budget?.Join(key, call) is { } turn ? SubmitInTurnAsync(turn, call) : SubmitAsync(key, call);
+
+    private Task<Proposed> SubmitInTurnAsync(HistoryBudget.Turn turn, ProposerCall call) =>
+        Budget!.RunAsync(turn, call, () => SubmitAsync(turn.Key, call));
+
+    private async Task<Proposed> SubmitAsync(Key key, ProposerCall call)
     {
         // The membership table is among the vital keys, so the silo depends on them.
         var grains = key.IsVital ? null : _grains;

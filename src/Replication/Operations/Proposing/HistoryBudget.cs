@@ -1,0 +1,113 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>
+/// Lets keys with large histories take turns at the proposers of a node. All other budgets count what a client sends,
+/// but a put of one byte can rewrite a megabyte: a batch of those would overflow the peer streams for every client.
+/// </summary>
+internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
+{
+    private static readonly WriteResult Busy =
+        new WriteResult.NotApplied("Too many keys with large histories are being changed at the same time.");
+
+    /// <summary>Bytes of the entries that have their turn: the writes of other keys wait behind these.</summary>
+    private const int MaxBytes = 3 * Limits.ValueBytes;
+
+    /// <summary>Smaller histories need no turn: even those of a large batch take only a few megabytes.</summary>
+    private const int SmallHistory = 16 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Key, Turn> _turns = [];
+
+    /// <summary>Oldest first. The budgets of the engine bound it.</summary>
+    private readonly Queue<Turn> _waiting = new();
+
+    private long _bytes;
+
+    /// <summary>
+    /// The operations of one key share a turn, as they share accepts. A locked key needs none: its operations ride on
+    /// the release, and must not keep the transaction from its other keys.
+    /// </summary>
+    /// <returns>Null if the call needs no turn.</returns>
+    public Turn? Join(Key key, ProposerCall call)
+    {
+        if (call.Step is LockStep.Release) return null;
+        if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps) return null;
+        if (!own.TryReadRow(key, out var row) || row?.Entry is not { Lock: null, History.Past.Bytes: > SmallHistory })
+            return null;
+        lock (_gate)
+        {
+            if (!_turns.TryGetValue(key, out var turn))
+                _waiting.Enqueue(_turns[key] = turn = new(key, row.Entry.Bytes));
+            turn.Calls++;
+            BeginNext();
+            return turn;
+        }
+    }
+
+    /// <summary>Proposes in the turn, which ends with its first result: a busy key must give way.</summary>
+    public async Task<Proposed> RunAsync(Turn turn, ProposerCall call, Func<Task<Proposed>> propose)
+    {
+        var hasBegun = turn.Begun.Task.IsCompleted;
+        try
+        {
+            // Without time for its round, the outcome would be unknown.
+            hasBegun = hasBegun || await BeginsAsync(turn, new(call.Deadline - (cluster.Timing.Operation / 4)));
+            return hasBegun ? await propose().OffScheduler() : new(Busy, null);
+        }
+        finally
+        {
+            Leave(turn, hasBegun);
+        }
+    }
+
+    private async Task<bool> BeginsAsync(Turn turn, Deadline latest)
+    {
+        var begins = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = cluster.Clock.At(latest, () => begins.TrySetResult(false));
+        _ = NotifyAsync();
+        return await begins.Task.OffScheduler();
+
+        async Task NotifyAsync()
+        {
+            await turn.Begun.Task.OffScheduler();
+            begins.TrySetResult(true);
+        }
+    }
+
+    private void Leave(Turn turn, bool hasResult)
+    {
+        lock (_gate)
+        {
+            turn.Calls--;
+            if ((turn.Calls > 0 && !hasResult) || _turns.GetValueOrDefault(turn.Key) != turn) return;
+            _turns.Remove(turn.Key);
+            if (turn.Begun.Task.IsCompleted) _bytes -= turn.Bytes;
+            BeginNext();
+        }
+    }
+
+    private void BeginNext()
+    {
+        while (_bytes < MaxBytes && _waiting.TryDequeue(out var next))
+        {
+            if (next.Calls == 0) continue;
+            _bytes += next.Bytes;
+            next.Begun.SetResult();
+        }
+    }
+
+    public sealed class Turn(Key key, int bytes)
+    {
+        public Key Key => key;
+
+        public int Bytes => bytes;
+
+        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>The calls that have joined it and not left. Under the lock.</summary>
+        public int Calls { get; set; }
+    }
+}
