@@ -17,7 +17,6 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     /// <summary>A policy that keeps more than before waits until the node has read all its keys.</summary>
     private static readonly TimeSpan WideningTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The request for the stored bytes of one revision, or for its envelope.</summary>
     public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
         HistoryRequests.Read((await SendAsync(client, HistoryRequests.Get(key), cancellation)).Body);
 
