@@ -93,11 +93,13 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     {
         if (_doors.TryGetValue((name, token), out var open)) return open;
         var isBatch = name.EndsWith("batch", StringComparison.Ordinal);
+        var retry = new RetryPolicy { RefusedPatience = Poll.Patience }; // a cold TLS handshake may time out
         return _doors[(name, token)] = name.Split(' ')[0] switch
         {
             "HTTP" => new ClientDoor(
                 new HttpKeyValueClient(
-                    new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false }), isBatch),
+                    new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false, Retry = retry }),
+                isBatch),
             "Orleans" => new ClientDoor(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
             "embedded" => new ClientDoor(
                 new LocalClient(this, "shop", NullLogger.Instance, TimeProvider.System, new(1)), isBatch)
