@@ -10,10 +10,7 @@ public sealed class Batch
     /// The most that an entry holds in its value, its last changes and its history: one longest value, with room for
     /// the ids. So earlier values never make a message or a record much longer (rules R66 and R130).
     /// </summary>
-    internal const int EntryBytes = Limits.ValueBytes + IdBytes;
-
-    /// <summary>More than the ids of an entry take, without the values that their changes returned.</summary>
-    internal const int IdBytes = 2048;
+    internal const int EntryBytes = Limits.ValueBytes + 2048;
 
     internal static readonly WriteResult.NotApplied AskOwner =
         new("Another node uses the key.") { Cause = Cause.AskOwner };

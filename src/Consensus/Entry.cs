@@ -56,9 +56,6 @@ public sealed record Entry(
     /// <summary>A deleted key that only a listing of histories has to find (rule R144).</summary>
     public bool IsOnlyHistory => IsTombstone && Lock is null && HasPast;
 
-    /// <summary>A vacant tombstone without a large returned value (rule R66): a full disk stores it.</summary>
-    public bool IsBare => IsVacant && Applied.Bytes <= Batch.IdBytes;
-
     /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
     public bool IsBlank => IsTombstone && Applied.Count == 0;
 

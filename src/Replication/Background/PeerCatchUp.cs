@@ -358,7 +358,7 @@ internal sealed class PeerCatchUp(
             Reply.Acceptance or Reply.StaleEpoch => true,
             Reply.Rejected => Held(key) >= accepted ? true : null,
             // A delete must not be skipped: it may be what makes room.
-            Reply.Unreachable { IsDiskFull: true } when !entry.IsBare => _isSkipping = true,
+            Reply.Unreachable { IsDiskFull: true } when !entry.IsVacant => _isSkipping = true,
             _ => false,
         };
     }

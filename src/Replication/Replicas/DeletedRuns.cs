@@ -211,6 +211,8 @@ internal sealed class DeletedRuns
         if (IndexOf(key) is not (>= 0 and var at)) return;
         var half = _runs[at] with { Rows = _runs[at].Rows / 2 };
         _runs.RemoveAt(at);
+        // A proof in progress may have skipped this run, and would cover its keys without the mark (rule R144).
+        if (half.Rows < ShortestRun && half.HasHistories) _storedMeanwhile = null;
         if (half.Rows < ShortestRun) return;
         KeySpan[] sides = [half.Span.UpTo(key, descending: false), half.Span.After(key, descending: false)];
         _runs.InsertRange(at, sides.Where(side => !side.IsEmpty).Select(side => half with { Span = side }));

@@ -395,11 +395,12 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>
-    /// A tombstone can carry values that this replica has refused, in its history or as the result of a getdel. One
-    /// that directly follows the stored entry carries only what that had.
+    /// A tombstone can carry values that this replica has refused in its history, unless it directly follows the stored
+    /// entry. One without a history is always stored, even with the result of a getdel: no replica could erase it
+    /// otherwise, and the consumed jobs of a queue would fill the other disks.
     /// </summary>
     private static bool AddsNoValue(Entry entry, Entry? stored) =>
-        entry.IsBare || entry.Bytes < stored?.Bytes
+        entry.IsVacant || entry.Bytes < stored?.Bytes
         || (entry.IsTombstone && stored is { IsTombstone: false } && entry.Revision == stored.Revision + 1);
 
     /// <summary>

@@ -24,6 +24,24 @@ public sealed class DeletedRunsTests
         Assert.False(three.OwnReplica.Runs.Contains(hidden));
     }
 
+    /// <remarks>docs/internals/protocol.md, rule R144.</remarks>
+    [Fact]
+    public void Keys_with_histories_stay_listed_if_their_run_is_dropped_during_a_wider_proof()
+    {
+        var runs = new DeletedRuns();
+        var marked = new KeySpan("a", "b");
+        runs.BeginProof();
+        runs.EndProof(marked, Rows("a"), [], hasHistories: true);
+
+        runs.BeginProof();
+        runs.Storing(Key.From("a0"));
+        runs.EndProof(new("a", "c"), Rows("b"), []);
+
+        Assert.True(runs.FirstGap(new("a1", "b"), descending: false).Contains("a5"));
+
+        static Key[] Rows(string prefix) => [.. Enumerable.Range(0, 8).Select(i => Key.From($"{prefix}{i}"))];
+    }
+
     /// <summary>A run may forget what it covers, but it never covers a key with a value.</summary>
     [Theory]
     [InlineData(1)]

@@ -47,9 +47,9 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here,
             if (edit(table) is not { } edited) return doubt ?? TooMany;
             var bytes = edited.ToBytes();
             if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
+            if (table.Version != trimmed && abandoned.IsCancellationRequested) break;
             if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)
             {
-                if (abandoned.IsCancellationRequested) break;
                 foreach (var prefix in prefixes)
                     if (!await hidden.TrimAsync(prefix))
                         return doubt ?? cluster.Refusals.Unanswered;

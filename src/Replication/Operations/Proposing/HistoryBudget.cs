@@ -15,8 +15,8 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     /// <summary>Bytes of the entries that have their turn: the writes of other keys wait behind these.</summary>
     private const int MaxBytes = 3 * Limits.ValueBytes;
 
-    /// <summary>Smaller histories need no turn: even those of a large batch take only a few megabytes.</summary>
-    private const int SmallHistory = 16 * 1024;
+    /// <summary>Smaller entries need no turn: even those of a large batch take only a few megabytes.</summary>
+    private const int SmallEntry = 16 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, Turn> _turns = [];
@@ -28,15 +28,14 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
 
     /// <summary>
     /// The operations of one key share a turn, as they share accepts. A locked key needs none: its operations ride on
-    /// the release, and must not keep the transaction from its other keys.
+    /// the release, and must not keep the transaction from its other keys. Nor does the lookup of a lost outcome.
     /// </summary>
     /// <returns>Null if the call needs no turn.</returns>
     public Turn? Join(Key key, ProposerCall call)
     {
-        if (call.Step is LockStep.Release) return null;
+        if (call.Step is LockStep.Release || call.Change?.Fence is { IsClosing: true }) return null;
         if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps) return null;
-        if (!own.TryReadRow(key, out var row) || row?.Entry is not { Lock: null, History.Past.Bytes: > SmallHistory })
-            return null;
+        if (!own.TryReadRow(key, out var row) || row?.Entry is not { Lock: null, Bytes: > SmallEntry }) return null;
         lock (_gate)
         {
             if (!_turns.TryGetValue(key, out var turn))
