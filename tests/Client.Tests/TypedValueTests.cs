@@ -17,7 +17,7 @@ public sealed partial class TypedValueTests
         Refused<(int, int)?>((1, 2), "use a record");
         Refused(Task.FromResult(1), "await");
         Refused(new TaskCompletionSource<int>().Task, "await");
-        Refused(Task.FromResult(1).ConfigureAwait(false), "await");
+        Refused(Task.FromResult(1).ConfigureAwait(true), "await");
         Refused(new ValueTask<int>(1), "await");
         Refused(new Vector2(1, 2), "the field Vector2.X");
         Refused(new WithField { Count = 2 }, "the field WithField.Count");

@@ -82,7 +82,7 @@ internal static class HistoryMutants
             typeof(Watcher), "NextAsync", "foreach (var revision in",
             "Advance(change.Change); foreach (var revision in")),
         Wrong("a wider policy shows hidden revisions again", "AWiderPolicyShowsNothingAgain",
-            new(typeof(PolicyEdits), "WriteAsync", "table.Version != trimmed", "table.Version < trimmed")),
+            new(typeof(PolicyEdits), "WriteAsync", "!= trimmed && edited", "< trimmed && edited")),
         Wrong("a watch judges a restored revision by its time", "AWatchDeliversARestoredRevision",
             new(typeof(RevisionTrail), "LastBeforeWatch", "? before : last", "? last : last")),
         Wrong("a watch misses the changes that a restore replaced", "AWatchReportsWhatARestoreReplaced",
