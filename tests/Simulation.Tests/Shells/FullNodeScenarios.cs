@@ -105,7 +105,8 @@ internal static class FullNodeScenarios
         s.Call(engine => engine.ChangeAsync(Admin, taken, OperationTable.GetAndDelete.NewChange(), default));
         s.Put(s.X, null);
         s.Pass(500);
-        Expect((true, false, false), (IsDeleted(s.X), IsDeleted(s.Y), IsDeleted(taken)), "the stored tombstones");
+        // The tombstone of a getdel has no history. Unless all replicas store it, none can erase it (rule R28).
+        Expect((true, false, true), (IsDeleted(s.X), IsDeleted(s.Y), IsDeleted(taken)), "the stored tombstones");
         s.C.Disk.Content.Room = DiskRoom.Ample;
         s.Until("the replica catches up", () => s.World.Keys.All(IsDeleted));
 
