@@ -8,6 +8,9 @@ namespace OrleansKv.Client;
 /// One watch over any number of silos. The stream below works around lost silos; here the watch restarts with a
 /// snapshot if the missed changes can no longer be delivered.
 /// </summary>
+/// <remarks>
+/// It uses ordinary calls, which any silo can answer. A grain's IAsyncEnumerable would die with its silo.
+/// </remarks>
 internal sealed class GrainWatch(
     GrainAttempts attempts, TimeProvider time, ILogger logger, string prefix, WatchOptions options)
 {

@@ -3,6 +3,10 @@ using System.Globalization;
 namespace OrleansKv.Client;
 
 /// <summary>The rules of a revert, for the client and for 'kv revert'.</summary>
+/// <remarks>
+/// A revert is a read and a compare-and-set, so the nodes need no rule for it, and a retry still has the value if its
+/// revision has left the history. It keeps the old time of expiry, so that locks and sessions do not come back.
+/// </remarks>
 internal static class Reverts
 {
     /// <summary>The time of a revision and its expiry come from two readings of a clock.</summary>

@@ -20,9 +20,11 @@ public abstract record Request(long Epoch)
         /// <summary>
         /// The accepted ballot of the entry that it builds on, if that is of another term (rule R67).
         /// </summary>
+        /// <remarks>Replicas then need not read the row, and the owner need not park every claim.</remarks>
         public Ballot Replaces { get; init; }
 
         /// <summary>No caller waits for it, so it may wait a moment to share a commit (rule R128).</summary>
+        /// <remarks>If the proposer held it back instead, it would arrive just after that commit has begun.</remarks>
         public bool CanWait { get; init; }
 
         public bool HasHints => CanWait || !Replaces.IsNone;

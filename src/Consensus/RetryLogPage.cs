@@ -7,6 +7,10 @@ namespace OrleansKv.Consensus;
 /// One value of the retry log: its head, or a segment, which is a copy of an earlier head (rule R124). The bytes are in
 /// Codec/FORMAT.md.
 /// </summary>
+/// <remarks>
+/// One revision orders all notes, and a write costs only what is new. If the log were split by the hash of the key, a
+/// busy key would fill its part. Each change has its own note, because a client may retry a part of a batch.
+/// </remarks>
 internal sealed class RetryLogPage
 {
     /// <summary>A head with so many notes moves to a segment, because each append rewrites it.</summary>

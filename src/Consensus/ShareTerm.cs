@@ -30,6 +30,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     /// <summary>
     /// The first accept of a claim was refused, and the replicas have not been asked since whether they keep the term.
     /// </summary>
+    /// <remarks>A refusal may concern only one key, and a new term would cost every busy key a prepare.</remarks>
     public bool IsDoubted
     {
         get => _isDoubted;

@@ -8,6 +8,7 @@ namespace OrleansKv.Streaming;
 /// Takes over the calls of the provider's pulling agents. On its own, an agent reads nothing until the subscribers of
 /// a new stream have answered, and a stopping silo waits for all its calls before it deactivates any grain.
 /// </summary>
+/// <remarks>An agent of our own would lose Orleans' filters, balancers and pub-sub.</remarks>
 internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 {
     /// <summary>The time that calls to unregister may take, from the beginning of the silo's stop.</summary>

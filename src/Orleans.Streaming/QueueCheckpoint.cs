@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Streaming;
 
 /// <summary>How far a queue has been delivered, and since when. It is stored as JSON.</summary>
+/// <remarks>It lists the lagging subscribers: a key for each would cost a write for each delivery.</remarks>
 /// <param name="Next">
 /// The first position that may not have reached all its subscribers. A reader of 0.4 starts there, and drops
 /// <see cref="Read"/> and <see cref="Lagging"/> when it writes.

@@ -6,6 +6,10 @@ using Orleans.Runtime.Providers;
 namespace OrleansKv.Streaming;
 
 /// <summary>When a failed delivery is retried, reported and given up, according to Orleans' options.</summary>
+/// <remarks>
+/// The default is an hour, because an outage easily outlasts Orleans' minute. Without a limit, one bad event would keep
+/// its queue from being trimmed.
+/// </remarks>
 internal sealed class RetryRules(string provider, IServiceProvider services)
 {
     private readonly IMessageDeliveryBackoffProvider? _backoff = services

@@ -16,6 +16,7 @@ namespace OrleansKv.Providers;
 /// A stopping silo leaves its entries to the sweep: a read and a delete for each grain would take the time that their
 /// last writes need. So does a silo whose grains are deactivated because the store ends.
 /// </para>
+/// <para>There is no index by silo, which would cost each activation a second write.</para>
 /// </remarks>
 /// <param name="sweepDelay">A sweep waits until no entry of a dead silo has been met for this long.</param>
 internal sealed class KeyValueGrainDirectory(

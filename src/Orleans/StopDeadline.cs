@@ -8,6 +8,7 @@ namespace OrleansKv.Providers;
 /// Decides when a stopping silo abandons its grains. That is at the host's ShutdownTimeout, unless it has .NET's
 /// default, which knows nothing of the number of grains: then the stop continues for as long as it makes progress.
 /// </summary>
+/// <remarks>A longer default would also apply to the web server, and to a stop that hangs.</remarks>
 #pragma warning disable CA1001 // the source has no timer, and its token is in use until the process ends
 internal sealed class StopDeadline(IOptions<HostOptions> host, ILogger<StopDeadline> logger, TimeProvider time)
 #pragma warning restore CA1001

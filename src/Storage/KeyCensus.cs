@@ -8,6 +8,9 @@ namespace OrleansKv.Storage;
 /// Sums over all rows of a replica, by which replicas are compared without reading them (rule R129). All but the last
 /// are of the ordinary keys that have an entry in the present clear epoch.
 /// </summary>
+/// <remarks>
+/// A Merkle tree would also find differences under load, but every commit would write several of its nodes.
+/// </remarks>
 /// <param name="Values">The number of keys that have a value.</param>
 /// <param name="Locks">The number of locked keys: only a read can tell whether they have one (rule R98).</param>
 /// <param name="Keys">The sum of the hashes of the keys; that of a tombstone includes its ballot.</param>

@@ -8,6 +8,8 @@ namespace OrleansKv.Storage;
 /// <summary>A row of the registers family as bytes: FORMAT.md.</summary>
 /// <remarks>
 /// A record contains its key and change number, so a damaged row of `changes` cannot pass it off as another record.
+/// Decoding and re-encoding an accepted entry checks it, for about 3% of a put; keeping the received bytes would put
+/// two forms of each entry in the cache.
 /// </remarks>
 internal static class RecordCodec
 {

@@ -3,6 +3,11 @@ namespace OrleansKv.Cli.Editing;
 /// <summary>
 /// Reads a line from a terminal, with the keys, history and completion that users know from their shells.
 /// </summary>
+/// <remarks>
+/// PrettyPrompt 6.0.5 would replace less than half of the editing code. It lacks Ctrl-D and Ctrl-R, garbles a wrapped
+/// line on a resize, waits 10 s for a terminal that does not report its cursor, and saves its history in a file that
+/// others can read.
+/// </remarks>
 /// <param name="completer">Null for a question, which has nothing to complete.</param>
 internal sealed class LineEditor(Terminal terminal, Keyboard keyboard, History history, Completer? completer)
 {

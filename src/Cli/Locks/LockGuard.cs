@@ -8,6 +8,7 @@ namespace OrleansKv.Cli.Locks;
 /// A second process that ends the command if kv cannot: because it was killed, or is stopped while its lease runs out.
 /// kv writes it a line for each renewal, with the deadline on the monotonic clock, which processes share.
 /// </summary>
+/// <remarks>A process group would not do, because the command could not read the terminal.</remarks>
 internal sealed class LockGuard(Process process) : IDisposable
 {
     /// <summary>The only argument of the guard's process.</summary>

@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace OrleansKv.Cli.Store;
 
 /// <summary>A command that deletes a value and then prints it: in between, kv has the only copy.</summary>
+/// <remarks>A value that cannot be printed is not put back: after "| head -1", a job would be taken twice.</remarks>
 internal sealed class Removal(CommandContext context)
 {
     /// <summary>How long an interrupt waits for the answer to a delete that is under way.</summary>

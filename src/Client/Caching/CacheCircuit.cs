@@ -7,6 +7,7 @@ namespace OrleansKv.Client.Caching;
 /// Spares callers the wait for a store that is down: after failures, calls fail immediately for a while; then one
 /// call tries the store again.
 /// </summary>
+/// <remarks>Other calls have no circuit breaker: a cache must fail fast, but a writer wants its retries.</remarks>
 internal sealed class CacheCircuit
 {
     /// <summary>The breaker's minimum. A single failure may concern one key or one slow moment.</summary>

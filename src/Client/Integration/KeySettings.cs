@@ -3,6 +3,10 @@ using System.Text.Json;
 namespace OrleansKv.Client;
 
 /// <summary>The settings that one key of the store contributes (docs/integrations.md).</summary>
+/// <remarks>
+/// Doubtful settings are used with a warning, so that programs keep starting. The parser of AddJsonFile would throw for
+/// a repeated name.
+/// </remarks>
 internal sealed class KeySettings
 {
     private readonly Dictionary<string, string?> _settings = new(StringComparer.OrdinalIgnoreCase);

@@ -3,6 +3,9 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Consensus.Slots;
 
 /// <summary>The chosen entry of a slot, and what it says about the executions of that slot (rule R91).</summary>
+/// <remarks>
+/// Even a large record takes one slot. Otherwise every reader, backup and recovery would have to join its parts.
+/// </remarks>
 /// <param name="Record">The writes of the execution at the revision before; empty if it has committed none.</param>
 public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
 {

@@ -3,6 +3,7 @@ namespace OrleansKv;
 /// <summary>An operation did not succeed; the subclass says what is known about its outcome.</summary>
 /// <remarks>
 /// The subclasses keep their members in <see cref="Exception.Data"/>, which Orleans carries from a grain to its caller.
+/// So the HTTP client needs no Orleans package, and no caller has to register a codec.
 /// </remarks>
 public abstract class KeyValueException(string message) : Exception(message)
 {

@@ -5,6 +5,7 @@ namespace OrleansKv.Hosting.Options;
 /// <summary>All options of a node. docs/configuration.md has the same table.</summary>
 /// <remarks>
 /// A property that is added to a section is an option: in the cluster file, as a variable, and in 'kv config check'.
+/// Unknown names are errors; Microsoft.Extensions.Configuration would ignore them.
 /// </remarks>
 /// <param name="limits">The defaults of "limits", which the HTTP interface defines; null: they are not checked.</param>
 public sealed class OptionTable(object? limits = null)

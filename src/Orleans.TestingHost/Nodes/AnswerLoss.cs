@@ -8,6 +8,7 @@ using OrleansKv.Grains;
 namespace OrleansKv.TestingHost.Nodes;
 
 /// <summary>Drops the answers to committed writes as they leave a node, through its gateway or over HTTP.</summary>
+/// <remarks>A fault in the clients' transports would miss the application's own clients, and plain HTTP.</remarks>
 internal sealed class AnswerLoss : IIncomingGrainCallFilter, IStartupFilter
 {
     private readonly Lock _gate = new();

@@ -6,6 +6,10 @@ using Orleans.Storage;
 namespace OrleansKv.Providers.States;
 
 /// <summary>The grain storage that an application is migrating from. It is only read.</summary>
+/// <remarks>
+/// A migrated state is not deleted there: two stores cannot change together, and that one may be down. The state leaves
+/// a marker in a key of its own, which outlasts a clear, an expiry and a silo without the option.
+/// </remarks>
 internal sealed class FormerStorage(string name, IGrainStorage storage, FormerStarts starts, Meter? meter)
 {
     private readonly Counter<long>? _reads = meter?.CreateCounter<long>(

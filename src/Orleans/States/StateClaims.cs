@@ -10,7 +10,7 @@ namespace OrleansKv.Providers.States;
 /// </summary>
 /// <remarks>
 /// An activation remembers its own states, so grains of one type may still use different storages. Callers that are
-/// not grains share one table.
+/// not grains share one table. Adding the storage's name to the key would hide the states that are already stored.
 /// </remarks>
 internal sealed class StateClaims(IGrainContextAccessor grains, SiloWarnings warnings)
 {

@@ -16,6 +16,9 @@ internal interface IScriptHost
 }
 
 /// <summary>One run of a script, with the library 'redis'. Runs share only what never changes.</summary>
+/// <remarks>
+/// A script that meets an unsupported command is undone: its author never planned for half of it to run.
+/// </remarks>
 internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
 {
     private const int CommandSteps = 100;

@@ -11,6 +11,9 @@ namespace OrleansKv.Replication.Background;
 /// R117). Ranges that this replica has already are passed by their digests. So the position need not be stored: after
 /// a restart the pass begins again, and soon reaches it.
 /// </summary>
+/// <remarks>
+/// Ingesting the peer's files would overwrite the promises and newer entries of a disk that already votes.
+/// </remarks>
 /// <param name="fetch">Fetches and repairs rows as catch-up usually does; returns false if one is left.</param>
 internal sealed class SortedCopy(
     IReplicaLink link, Replica replica, ClusterContext cluster, CatchUpPace pace,

@@ -8,7 +8,8 @@ namespace OrleansKv.Replication.Replicas;
 /// </summary>
 /// <remarks>
 /// A new value splits its run, and each half is assumed to have half of the rows; short runs are dropped. Runs are
-/// merged only up to <see cref="LongestRun"/> rows, which bounds what has to be proven again after that.
+/// merged only up to <see cref="LongestRun"/> rows, which bounds what has to be proven again after that. An index of
+/// live keys would not replace them: its own deletions would pile up at the head of a queue.
 /// </remarks>
 internal sealed class DeletedRuns
 {

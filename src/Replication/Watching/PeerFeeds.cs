@@ -9,6 +9,9 @@ namespace OrleansKv.Replication.Watching;
 /// The changes of the other replicas, read once for all watchers. A full replica refuses values, so its own feed does
 /// not show them (rule R142).
 /// </summary>
+/// <remarks>
+/// Ending the watch would not help an embedded store or a client with one address: they have no other node.
+/// </remarks>
 internal sealed class PeerFeeds(
     IAcceptorStore own, ClusterContext cluster, SettlingReader settling, CoalescedReads reads, CancellationToken stop)
 {

@@ -9,6 +9,7 @@ namespace OrleansKv.Storage;
 /// the same. After a crash it is a little out of date: then the totals come from the last commit, and only the rows
 /// that were stored since the file are read. It is only a cache, and ignored if it is missing or damaged.
 /// </summary>
+/// <remarks>An index of deleted keys would need one more row for each lock, promise and deletion.</remarks>
 internal sealed class KeySummary(string folder, Guid disk)
 {
     public const string FileName = "store.keys";

@@ -7,6 +7,10 @@ namespace OrleansKv.Storage;
 /// Creates a store with the entries of a backup (rule R86). The rows depend on nothing but the file, neither on the
 /// node nor on the time: all replicas hold the same entry under the same ballot, so each entry is chosen.
 /// </summary>
+/// <remarks>
+/// It writes batches without the log, so the file need not be sorted. Ingesting sorted files would save only about a
+/// fifth, because most of the time goes to unpacking and compressing.
+/// </remarks>
 public static class BackupLoad
 {
     /// <summary>The size of one write. Its rows become garbage while they are young.</summary>

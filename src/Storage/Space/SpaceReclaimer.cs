@@ -7,7 +7,8 @@ namespace OrleansKv.Storage;
 /// its live records take.
 ///
 /// Each time, live records are copied out of the oldest quarter of their files, where the fewest are left. On a nearly
-/// full disk it is as many files as fit into the free space, so that a little space makes more.
+/// full disk it is as many files as fit into the free space, so that a little space makes more. RocksDB's own
+/// collection of blobs would fill such a disk, or free nothing.
 ///
 /// The files that releases up to 0.4 have written are copied once, whatever they hold: that compresses their records,
 /// and moves the small ones into the levels.

@@ -7,6 +7,10 @@ namespace OrleansKv.Redis.Commands;
 /// too slow for clients that send everything on one connection, so a run of waiting commands is one transaction: it is
 /// atomic, and so every order that can be observed is the right one.
 /// </summary>
+/// <remarks>
+/// If a run on many keys conflicts with a transaction, its commands run one by one. Groups of such runs nearly all
+/// conflict with each other, which halves the rate with 16 of 1,000 keys.
+/// </remarks>
 /// <param name="runAlone">Carries out a command by itself.</param>
 /// <param name="end">Takes the reply of a command.</param>
 internal sealed class OrderedCommands(

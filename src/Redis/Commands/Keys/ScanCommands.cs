@@ -29,7 +29,8 @@ internal static class ScanCommands
 
     /// <summary>
     /// HSCAN, SSCAN and ZSCAN. Pages pace a client that sends commands for each member without waiting for them: with
-    /// all members in one page, it would block its own connection for seconds.
+    /// all members in one page, it would block its own connection for seconds. Only a large tag of ASP.NET's output
+    /// cache gets pages, because existing programs may read only the first page of other keys.
     /// </summary>
     /// <param name="valueOf">Null if the members have none.</param>
     public static KeyStep Members(

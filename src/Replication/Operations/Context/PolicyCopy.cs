@@ -7,6 +7,10 @@ namespace OrleansKv.Replication.Operations;
 /// This node's copy of the history policies (rule R132). It may be used for a lease after a moment at which nothing
 /// newer was chosen. The pongs of a majority renew that lease, so while the policies stay as they are, nothing is read.
 /// </summary>
+/// <remarks>
+/// The node's own row is no substitute, because it may never be chosen. A lease outlasts a change of the voters: it
+/// states what was chosen at its start, which stays true.
+/// </remarks>
 internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
 {
     /// <summary>

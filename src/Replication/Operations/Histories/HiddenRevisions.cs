@@ -6,6 +6,7 @@ namespace OrleansKv.Replication.Operations;
 /// Trims the revisions that the policies hide, without waiting for the background: a policy that keeps more would show
 /// them again (rule R145).
 /// </summary>
+/// <remarks>A log of earlier policies would make the change quicker, but needs a new stored format.</remarks>
 internal sealed class HiddenRevisions(ClusterContext cluster, QuorumOperations here, IHistoryStore histories)
 {
     /// <summary>Keys that are trimmed together. A page also ends early when it is large.</summary>

@@ -8,6 +8,9 @@ namespace OrleansKv.Replication.Operations;
 /// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers if it
 /// is active (rule R123).
 /// </summary>
+/// <remarks>
+/// Gets do not share reads: on a busy key the accepts take most of the time, even with nine gets for each put.
+/// </remarks>
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, Forwarding forwarding)
 {
