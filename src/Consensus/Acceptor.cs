@@ -6,8 +6,8 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
-/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
-/// R78 and R126.
+/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74
+/// and R78.
 /// </summary>
 public static class Acceptor
 {
@@ -166,8 +166,8 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// The promise of the row or the floor, the seal (rule R74), or that to the owner of the key's share (rules R56 and
-    /// R126). A key has no value if it is absent, only promised, a tombstone, or of an older epoch.
+    /// The promise of the row or the floor, the seal (rule R74), or that to the owner of the key's share (rule R56).
+    /// A key has no value if it is absent, only promised, a tombstone, or of an older epoch.
     /// </summary>
     public static Ballot Promised(ReplicaState state, Register? row, Key key)
     {

@@ -8,7 +8,7 @@ public sealed class Batch
 {
     /// <summary>
     /// The most that an entry holds in its value, its last changes and its history: one longest value, with room for
-    /// the ids. So earlier values never make a message or a record much longer (rules R66 and R130).
+    /// the ids. So earlier values never make a message or a record much longer (rules R18 and R130).
     /// </summary>
     internal const int EntryBytes = Limits.ValueBytes + 2048;
 

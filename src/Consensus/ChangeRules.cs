@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What each operation does to an entry: docs/internals/protocol.md, Computed changes.</summary>
+/// <summary>What each operation does to an entry: docs/internals/protocol/registers.md, Computed changes.</summary>
 public static class ChangeRules
 {
     /// <summary>Whether the condition holds for the current entry.</summary>
@@ -68,7 +68,7 @@ public static class ChangeRules
         entry.IsTombstone ? change.Expiry : new(entry.ExpiresAt);
 }
 
-/// <summary>How a change updates an entry, and what it returns, to a retry as well (rules R18 and R66).</summary>
+/// <summary>How a change updates an entry, and what it returns, to a retry as well (rule R18).</summary>
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Refusal">Not null: nothing is changed.</param>
 internal readonly record struct Update(

@@ -36,7 +36,7 @@ public sealed record Entry(
     /// </summary>
     public long LogRevision { get; init; }
 
-    /// <summary>While there is one, only its transaction changes the key (rules R89 to R103).</summary>
+    /// <summary>While there is one, only its transaction changes the key (rules R89 to R102).</summary>
     public KeyLock? Lock { get; init; }
 
     /// <summary>Null if no policy covered the key at its last change (rule R130).</summary>
@@ -49,11 +49,11 @@ public sealed record Entry(
 
     /// <summary>
     /// A tombstone that holds nothing. A locked one may stand for a committed value (rule R98), and one with a past has
-    /// values in its history (rule R136).
+    /// values in its history.
     /// </summary>
     public bool IsVacant => IsTombstone && Lock is null && !HasPast;
 
-    /// <summary>A deleted key that only a listing of histories has to find (rule R144).</summary>
+    /// <summary>A deleted key that only a listing of histories has to find (rule R64).</summary>
     public bool IsOnlyHistory => IsTombstone && Lock is null && HasPast;
 
     /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
@@ -120,7 +120,7 @@ public readonly record struct AppliedChange(
 {
     public bool ReturnedValue { get; init; }
 
-    /// <summary>The value that it returned, as long as the entry has room for it (rule R66).</summary>
+    /// <summary>The value that it returned, as long as the entry has room for it (rule R18).</summary>
     public Value? Value { get; init; }
 
     /// <summary>Whether it is this request, and not a different one with the same id.</summary>

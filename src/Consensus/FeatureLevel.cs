@@ -32,7 +32,7 @@ public static class FeatureLevel
     /// <summary>A store can be loaded from a backup before its cluster is formed (rule R86).</summary>
     public const int LoadedStores = 3;
 
-    /// <summary>Entries may be locked, and nodes forward the steps of transactions (rules R89 to R103).</summary>
+    /// <summary>Entries may be locked, and nodes forward the steps of transactions (rules R89 to R102).</summary>
     public const int Transactions = 3;
 
     /// <summary>Listings ask for pages with ballots (rule R88). Like ranges, any peer that knows it is asked.</summary>
@@ -62,7 +62,7 @@ public static class FeatureLevel
     /// <summary>One lock may stand for the changes of several transactions (rules R112 to R114).</summary>
     public const int Groups = 4;
 
-    /// <summary>Share terms cover the keys of applications (rule R122).</summary>
+    /// <summary>Share terms cover the keys of applications (rule R56).</summary>
     public const int ApplicationShares = 4;
 
     /// <summary>A transaction may have more than 128 keys, and a record that is longer than a value.</summary>
@@ -71,7 +71,7 @@ public static class FeatureLevel
     /// <summary>Every commit stores the number of keys, so that a start after a crash need not count them.</summary>
     public const int StoredTotals = 4;
 
-    /// <summary>Copies and digests in key order (rules R117, R118). Any peer that knows it is asked.</summary>
+    /// <summary>Copies and digests in key order (rules R75, R117). Any peer that knows it is asked.</summary>
     public const int SortedCopies = 4;
 
     /// <summary>Orleans' membership names the owners, and pongs carry it to nodes without a silo (rule R110).</summary>
@@ -86,7 +86,7 @@ public static class FeatureLevel
     /// <summary>Entries keep histories, and pongs name the version of their policies (rules R130 to R138).</summary>
     public const int Histories = 5;
 
-    /// <summary>Share terms cover keys that have a value (rules R126 and R127).</summary>
+    /// <summary>Share terms cover keys that have a value (rules R56 and R127).</summary>
     public const int WholeShares = 5;
 
     /// <summary>An accept may name the ballot that it replaces (rule R67), or wait for a commit (rule R128).</summary>

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// What changes, policies and time do to the history of an entry: docs/internals/protocol.md, History.
+/// What changes, policies and time do to the history of an entry: docs/internals/protocol/history.md.
 /// </summary>
 internal static class HistoryRules
 {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace OrleansKv.Consensus;
 
-/// <summary>The lock of a transaction on an entry (docs/internals/protocol.md, Transactions).</summary>
+/// <summary>The lock of a transaction on an entry (docs/internals/protocol/transactions.md).</summary>
 /// <param name="ArrivedAt">
 /// Unix milliseconds at which its request arrived, the same for all its executions. It only decides who goes first.
 /// </param>

@@ -58,7 +58,7 @@ public abstract record Request(long Epoch)
     /// </summary>
     public sealed record RaiseFloor(long Revision) : Request(0);
 
-    /// <summary>Prepares a term for the keys in the share of a node (rules R56 and R126).</summary>
+    /// <summary>Prepares a term for the keys in the share of a node (rule R56).</summary>
     /// <param name="Ballot">The node of the ballot is the owner of the share; its seq is 0.</param>
     /// <param name="Voters">The nodes that share the keys.</param>
     public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch)

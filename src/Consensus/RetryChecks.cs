@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What an entry shows about the other attempts of a change: docs/internals/protocol.md, Retries.</summary>
+/// <summary>What an entry shows about the other attempts of a change: docs/internals/protocol/retries.md.</summary>
 public static class RetryChecks
 {
     /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>

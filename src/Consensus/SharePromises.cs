@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>
 /// The newest share term that a replica has promised to each voter, for the keys which that voter owns by rendezvous
-/// hashing over all voters (rules R56 and R126).
+/// hashing over all voters (rule R56).
 /// </summary>
 public sealed class SharePromises : IEquatable<SharePromises>
 {
@@ -26,7 +26,7 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     public Ballot Highest => Terms.DefaultIfEmpty().Max();
 
-    /// <summary>The share term that is promised for the key. No vital key has one (rule R122).</summary>
+    /// <summary>The share term that is promised for the key. No vital key has one (rule R56).</summary>
     /// <param name="hasValue">At this replica.</param>
     public Ballot Of(Key key, bool hasValue) =>
         Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner

@@ -6,9 +6,9 @@ public enum ShareScope
     /// <summary>Ordinary keys that have no value (rule R56).</summary>
     NewKeys = FeatureLevel.First,
 
-    /// <summary>Those of applications too (rule R122).</summary>
+    /// <summary>Those of applications too (rule R56).</summary>
     NewKeysOfApplications = FeatureLevel.ApplicationShares,
 
-    /// <summary>All keys, with or without a value (rule R126).</summary>
+    /// <summary>All keys, with or without a value (rule R56).</summary>
     AllKeys = FeatureLevel.WholeShares,
 }

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// A term that this process has prepared for the keys of its share (rules R56 to R58, and R126). The proposer of such a
+/// A term that this process has prepared for the keys of its share (rules R56 to R58). The proposer of such a
 /// key claims a part of it, and needs no prepare of its own. Thread-safe.
 /// </summary>
 /// <param name="request">A majority has promised it, this node among it. In another clear epoch it is void.</param>

@@ -4,7 +4,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Tests;
 
 /// <summary>It behaves like a list of changes, although it keeps them encoded.</summary>
-/// <remarks>docs/internals/protocol.md, rule R15.</remarks>
+/// <remarks>docs/internals/protocol/retries.md, rule R15.</remarks>
 public sealed class AppliedChangesTests
 {
     private const int Seeds = 200;

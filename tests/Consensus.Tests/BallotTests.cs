@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>CASPaxos, section 2.2; docs/internals/protocol.md, rule R1.</remarks>
+/// <remarks>CASPaxos, section 2.2; docs/internals/protocol/registers.md, rule R1.</remarks>
 public sealed class BallotTests
 {
     private static readonly NodeId A = NodeId.Parse("A");

@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rule R70. Change n of a key has the revision n.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, rule R70. Change n of a key has the revision n.</remarks>
 public sealed class DroppedIdsTests
 {
     private static readonly Key[] Keys = [Key.From("k"), Key.From("k2")];

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>CASPaxos, section 3; docs/internals/protocol.md, rules R27, R29 and R30.</remarks>
+/// <remarks>CASPaxos, section 3; docs/internals/protocol/deletion.md, rules R27, R29 and R30.</remarks>
 public sealed class EraseTests
 {
     private static readonly Key K = Key.From("k");

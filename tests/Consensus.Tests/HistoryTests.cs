@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Consensus.Tests;
 
 /// <summary>What changes, limits and time do to the history of an entry, and its bytes.</summary>
-/// <remarks>docs/internals/protocol.md, R130 to R138.</remarks>
+/// <remarks>docs/internals/protocol/history.md, R130 to R138.</remarks>
 public sealed class HistoryTests
 {
     private static readonly HistoryRule Ten = new(Version: 5, Count: 10, Age: 0);

@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rules R18 and R19.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rules R18 and R19.</remarks>
 public sealed class IncrementTests
 {
     private const long Noon = 1000;

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rule R12.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rule R12.</remarks>
 public sealed class ParkedTermsTests
 {
     private const long Boot = 5;
@@ -23,7 +23,7 @@ public sealed class ParkedTermsTests
         Assert.Null(Take(new(Chosen, Chosen, Stored)));
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R45.</remarks>
+    /// <remarks>docs/internals/protocol/nodes.md, rule R45.</remarks>
     [Fact]
     public void A_term_of_another_configuration_is_void()
     {

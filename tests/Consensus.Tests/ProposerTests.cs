@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>CASPaxos, section 2.2; docs/internals/protocol.md, rules R6 to R14.</remarks>
+/// <remarks>CASPaxos, section 2.2; docs/internals/protocol/registers.md, rules R6 to R14.</remarks>
 public sealed class ProposerTests
 {
     private static readonly Value X = Notation.Value("x")!;
@@ -78,7 +78,7 @@ public sealed class ProposerTests
         Assert.Equal(new WriteResult.Committed(1, true), result);
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R45.</remarks>
+    /// <remarks>docs/internals/protocol/nodes.md, rule R45.</remarks>
     [Fact]
     public void A_term_is_void_when_the_configuration_changes()
     {

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rules R20 and R21.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rules R20 and R21.</remarks>
 public sealed class ReadTallyTests
 {
     private static readonly Entry X = new(1, 1, null, 0, 0, []);

@@ -6,7 +6,7 @@ using OrleansKv.Consensus.Tests.Scripting;
 namespace OrleansKv.Consensus.Tests;
 
 /// <summary>When a repeat whose id is not in the entry may be applied.</summary>
-/// <remarks>docs/internals/protocol.md, R60.</remarks>
+/// <remarks>docs/internals/protocol/retries.md, R60.</remarks>
 public sealed class RepeatTests
 {
     private const int Kept = Limits.AppliedChanges;

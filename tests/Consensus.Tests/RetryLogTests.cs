@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, Retries; the bytes are in src/Consensus/Codec/FORMAT.md.</remarks>
+/// <remarks>docs/internals/protocol/retries.md; the bytes are in src/Consensus/Codec/FORMAT.md.</remarks>
 public sealed class RetryLogTests
 {
     private const long Now = 1_000_000;

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, Share terms: rules R56, R57, R126 and R127.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, Share terms: rules R56, R57 and R127.</remarks>
 public sealed class ShareTermTests
 {
     private static readonly NodeSet Voters = NodeSet.Of([new(1), new(2), new(3)]);

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rules R6 and R20.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rules R6 and R20.</remarks>
 public sealed class TallyTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Consensus.Tests;
 
-/// <remarks>docs/internals/protocol.md, rule R1.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rule R1.</remarks>
 public sealed class TermAllocatorTests
 {
     private const int Threads = 4;

@@ -7,7 +7,7 @@ namespace OrleansKv.Faults;
 /// One store whose machine loses power. After a kill, the page cache of the system still has everything that was
 /// written; here, only what was synced is left.
 /// </summary>
-/// <remarks>docs/internals/protocol.md, rule R5.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, rule R5.</remarks>
 public sealed class PowerLossTests : IDisposable
 {
     private const int Commits = 50;

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>The clients of a healthy node do not see another node die.</summary>
-/// <remarks>docs/internals/protocol.md, Dispatches.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, Dispatches.</remarks>
 [Tier(2)]
 public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>A data folder that is replaced by an older copy of itself has forgotten promises: it has no vote.</summary>
-/// <remarks>docs/internals/protocol.md, rules R37 to R41.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rules R37 to R41.</remarks>
 [Collection(BareCollection.Name)]
 [Tier(2)]
 public sealed class OldCopyTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output)

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>A disk is lost and replaced while clients write and read; the replaced one comes back.</summary>
-/// <remarks>docs/internals/protocol.md, rules R44, R45 and R71 to R78.</remarks>
+/// <remarks>docs/internals/protocol/nodes.md, rules R44, R45 and R71 to R78.</remarks>
 [Collection(BareCollection.Name)]
 [Tier(2)]
 public sealed class ReplacementTests(BareCluster shared, ITestOutputHelper output) : ClusterTest(output)

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>Nodes and clients of the released commits, together with those of today.</summary>
-/// <remarks>docs/upgrading.md; docs/internals/protocol.md, R59.</remarks>
+/// <remarks>docs/upgrading.md; docs/internals/protocol/versions.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
 [Trait("Part", "upgrades")]
 public sealed class UpgradeTests(ITestOutputHelper output)

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>'kv verify' over real processes and files, while clients write.</summary>
-/// <remarks>docs/internals/protocol.md, rules R53 to R55.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rules R53 to R55.</remarks>
 [Tier(2)]
 public sealed class VerificationTests(ITestOutputHelper output) : ClusterTest(output)
 {

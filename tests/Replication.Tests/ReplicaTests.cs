@@ -224,7 +224,7 @@ public sealed class ReplicaTests : IDisposable
         Assert.IsType<Reply.Acceptance>(await Ask(Accept(5000, big)).Soon());
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R45.</remarks>
+    /// <remarks>docs/internals/protocol/nodes.md, rule R45.</remarks>
     [Fact]
     public async Task A_request_of_another_configuration_is_refused_also_if_the_configuration_changes_before_its_turn()
     {

@@ -2,7 +2,7 @@ using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>A node that serves while its replica does not follow: docs/internals/protocol.md, Watches.</summary>
+/// <summary>A node that serves while its replica does not follow: docs/internals/protocol/watches.md.</summary>
 public sealed class FullNodeTests
 {
     public static TheoryData<string> Scenarios => [.. FullNodeScenarios.All.Keys];

@@ -2,7 +2,7 @@ using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>The histories of keys: docs/internals/protocol.md, History.</summary>
+/// <summary>The histories of keys: docs/internals/protocol/history.md.</summary>
 public sealed class KeyHistoryTests
 {
     public static TheoryData<string> Scenarios => [.. HistoryScenarios.All.Keys];

@@ -2,7 +2,7 @@ using OrleansKv.Simulation.Retries;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>The retries of clients, through the engine: docs/internals/protocol.md, Retries.</summary>
+/// <summary>The retries of clients, through the engine: docs/internals/protocol/retries.md.</summary>
 public sealed class RetryTests
 {
     public static TheoryData<string> Scenarios => [.. RetryScenarios.All.Keys];

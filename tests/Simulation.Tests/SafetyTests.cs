@@ -79,7 +79,7 @@ public sealed class DigestTests
         Assert.Null(Shells.VoterChangeScenarios.CheckTheme(3, name));
 }
 
-/// <summary>Keys that need no prepare (rules R56 to R58, R122, R126 and R127).</summary>
+/// <summary>Keys that need no prepare (rules R56 to R58, and R127).</summary>
 public sealed class ShareTests
 {
     public static TheoryData<string> Scenarios => [.. Shells.ShareScenarios.All.Keys];

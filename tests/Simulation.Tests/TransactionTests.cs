@@ -2,7 +2,7 @@ using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>Transactions among whole hosts: docs/internals/protocol.md, Transactions.</summary>
+/// <summary>Transactions among whole hosts: docs/internals/protocol/transactions.md.</summary>
 public sealed class TransactionTests
 {
     public static TheoryData<string> Scenarios => [.. TransactionScenarios.All.Keys];

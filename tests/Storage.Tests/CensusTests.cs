@@ -3,7 +3,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <remarks>docs/internals/protocol.md, R129.</remarks>
+/// <remarks>docs/internals/protocol/listing.md, R129.</remarks>
 public sealed class CensusTests : IDisposable
 {
     private readonly TempFolder _folder = new();

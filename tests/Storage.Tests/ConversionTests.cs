@@ -177,7 +177,9 @@ public sealed class ConversionTests : IDisposable
         AssertContent(store, boot: 2);
     }
 
-    /// <remarks>docs/internals/protocol.md, R59: level 1 refuses a barrier, so it must not come earlier.</remarks>
+    /// <remarks>
+    /// docs/internals/protocol/versions.md, R59: level 1 refuses a barrier, so it must not come earlier.
+    /// </remarks>
     [Fact]
     public void A_store_that_was_never_converted_gets_its_barrier_when_its_level_is_raised()
     {

@@ -3,7 +3,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <remarks>docs/internals/protocol.md, rule R53.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rule R53.</remarks>
 public sealed class DigestTests : IDisposable
 {
     private readonly TempFolder _folder = new();

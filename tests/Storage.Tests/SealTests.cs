@@ -3,7 +3,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <remarks>docs/internals/protocol.md, rules R74 and R75.</remarks>
+/// <remarks>docs/internals/protocol/nodes.md, rules R74 and R75.</remarks>
 public sealed class SealTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <remarks>docs/internals/protocol.md, rules R37 to R41.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rules R37 to R41.</remarks>
 public sealed class StartHistoryTests
 {
     private static readonly Guid Disk = Guid.NewGuid();

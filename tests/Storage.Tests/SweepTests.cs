@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <remarks>docs/internals/protocol.md, rule R65.</remarks>
+/// <remarks>docs/internals/protocol/deletion.md, rule R65.</remarks>
 public sealed class SweepTests : IDisposable
 {
     private const int Rows = 3000;

@@ -36,7 +36,7 @@ internal static class IdempotencyHeaders
 
     /// <summary>
     /// How long ago the first attempt of a retry was sent. With it, a retry is not applied a second time although the
-    /// key has forgotten its id (rule R60 of docs/internals/protocol.md).
+    /// key has forgotten its id (rule R60 of docs/internals/protocol/retries.md).
     /// </summary>
     /// <returns>Zero without the header.</returns>
     public static Parsed<TimeSpan> AgeOf(StringValues header) => header switch

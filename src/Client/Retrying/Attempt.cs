@@ -73,7 +73,7 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
         condition.Kind == ConditionKind.Revision ? Repetition.AtRevision : Repetition.InWindow;
 }
 
-/// <summary>What retrying an operation can do after its answer was lost (docs/internals/protocol.md).</summary>
+/// <summary>What retrying an operation can do after its answer was lost (docs/internals/protocol/retries.md).</summary>
 internal enum Repetition
 {
     /// <summary>Harmless: the operation changes nothing.</summary>

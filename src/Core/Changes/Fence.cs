@@ -2,7 +2,7 @@ namespace OrleansKv;
 
 /// <summary>
 /// Limits where one dispatch of a change may be applied, so that the node that sent it can end it without reaching the
-/// node that has it (docs/internals/protocol.md, Dispatches).
+/// node that has it (docs/internals/protocol/owners.md, Dispatches).
 /// </summary>
 /// <param name="Counter">It is applied only under a term whose counter is at most this one.</param>
 /// <param name="Epoch">It is applied only in this clear epoch.</param>

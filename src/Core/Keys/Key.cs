@@ -30,7 +30,7 @@ public readonly record struct Key
     /// <summary>Whether it is a system key that belongs to an application (rule R61).</summary>
     internal bool IsOfApplication => Applications.Contain(Text);
 
-    /// <summary>Whether it is one of the few system keys on which the cluster depends (rule R52).</summary>
+    /// <summary>Whether it is one of the few system keys on which the cluster depends (rule R111).</summary>
     internal bool IsVital => IsSystem && !IsOfApplication;
 
     /// <summary>Checks the text and creates a key from it.</summary>

@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74, R75, R118).
+/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74 and R75).
 /// Nothing of it is stored: another node, or another configuration, starts from the first key.
 /// </summary>
 /// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>

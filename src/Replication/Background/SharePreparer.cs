@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Prepares the share of this node whenever its share term is void (rules R56, R58 and R126), so that the first write
+/// Prepares the share of this node whenever its share term is void (rules R56 and R58), so that the first write
 /// of a key costs one round trip. Until then, and while the voters are changed (R78), each key needs its own prepare.
 /// </summary>
 internal sealed class SharePreparer(

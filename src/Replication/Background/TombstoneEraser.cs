@@ -14,7 +14,7 @@ internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations s
     public bool IsResponsible(Key key) =>
         Rendezvous.Owner(key.Text, [.. cluster.Replicas.Links.Select(link => link.Node)]) == cluster.Self;
 
-    /// <summary>Not while the voters are changed: a disk that gets its vote back would lack it (rule R77).</summary>
+    /// <summary>Not while the voters are changed: a disk that gets its vote back would lack it (rule R28).</summary>
     public async Task EraseAsync(Key key, long epoch, Ballot accepted)
     {
         var quorum = cluster.Replicas.Quorum;

@@ -99,7 +99,7 @@ internal sealed class DeletedRuns
     /// <summary>Adds a span, except for keys that have got a value since the proof began.</summary>
     /// <param name="rows">The rows in it that are in no run yet.</param>
     /// <param name="unproven">The rows that must not be skipped.</param>
-    /// <param name="hasHistories">Some of the rows keep a history (rule R144).</param>
+    /// <param name="hasHistories">Some of the rows keep a history (rule R64).</param>
     public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven, bool hasHistories = false)
     {
         lock (_gate)
@@ -146,7 +146,7 @@ internal sealed class DeletedRuns
     }
 
     /// <summary>The first part of a span that a scan must read; empty if there is none.</summary>
-    /// <param name="skipsHistories">Runs with histories are skipped too (rule R144).</param>
+    /// <param name="skipsHistories">Runs with histories are skipped too (rule R64).</param>
     public KeySpan FirstGap(KeySpan span, bool descending, bool skipsHistories = false)
     {
         lock (_gate) return descending ? HighestGap(span, skipsHistories) : LowestGap(span, skipsHistories);
@@ -212,7 +212,7 @@ internal sealed class DeletedRuns
         if (IndexOf(key) is not (>= 0 and var at)) return;
         var half = _runs[at] with { Rows = _runs[at].Rows / 2 };
         _runs.RemoveAt(at);
-        // A proof in progress may have skipped this run, and would cover its keys without the mark (rule R144).
+        // A proof in progress may have skipped this run, and would cover its keys without the mark (rule R64).
         if (half.Rows < ShortestRun && half.HasHistories) _storedMeanwhile = null;
         if (half.Rows < ShortestRun) return;
         KeySpan[] sides = [half.Span.UpTo(key, descending: false), half.Span.After(key, descending: false)];

@@ -53,7 +53,7 @@ internal static class HandoverScan
         return new(held, last);
     }
 
-    /// <summary>Rules R117, R118 and R129.</summary>
+    /// <summary>Rules R75, R117 and R129.</summary>
     public static PeerReply.Heads Heads(IAcceptorStore store, PeerRequest.Heads request)
     {
         const int Piece = 8 * 1024;

@@ -351,7 +351,7 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>
-    /// An older program would not keep a share promise for all the keys that it covers (rules R122 and R126), and would
+    /// An older program would not keep a share promise for all the keys that it covers (rule R56), and would
     /// misread a segmented retry log (rule R124).
     /// </summary>
     private static int? LevelOf(Request request, Step step) => request switch
@@ -382,7 +382,7 @@ public sealed class Replica : IDisposable
     /// <summary>
     /// How full the disk must be for the request to be refused; null: it never is. An entry that this replica has is
     /// accepted again even on a full disk: a read may need that. The store's own keys are few and small, and the
-    /// cluster depends on them (rule R52). What was begun before the disks were full is finished (rule R111).
+    /// cluster depends on them. What was begun before the disks were full is finished (rule R111).
     /// </summary>
     private DiskRoom? NeedsRoom(ReplicaWork work, Register? row)
     {

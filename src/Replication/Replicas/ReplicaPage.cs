@@ -58,7 +58,7 @@ internal sealed class ReplicaPage(IRows source, int level, PeerRequest.Page requ
         _highest = Math.Max(_highest, row.Entry?.HighestRevision ?? 0);
         _bytes += (3 * key.Text.Length) + (row.Entry?.Bytes ?? 0);
         var entry = row.Entry?.Epoch == ClearEpochs.Of(key, _state.Epoch) ? row.Entry : null;
-        var hasValue = entry is { IsVacant: false } && !(request.SkipsHistories && entry.IsOnlyHistory); // R98, R144
+        var hasValue = entry is { IsVacant: false } && !(request.SkipsHistories && entry.IsOnlyHistory); // R64, R98
         _rows.Add(new(
             key, entry is null ? Ballot.None : row.Accepted, hasValue, hasValue && request.WithEntries ? entry : null));
         if (hasValue) _values++;

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Watching;
 
 /// <summary>
 /// One watch. It has a position in the feed instead of a queue, so its memory does not grow with a slow client.
-/// docs/internals/protocol.md, Watches, explains why no change is skipped.
+/// docs/internals/protocol/watches.md explains why no change is skipped.
 /// </summary>
 internal sealed class Watcher
 {

@@ -2,7 +2,7 @@ using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests.Security;
 
-/// <remarks>docs/http.md, Applications; docs/internals/protocol.md, R61.</remarks>
+/// <remarks>docs/http.md, Applications; docs/internals/protocol/deletion.md, R61.</remarks>
 public sealed class ApplicationTests : SecuredTest
 {
     private const string Shop = "/_/apps/shop";

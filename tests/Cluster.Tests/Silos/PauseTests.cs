@@ -5,7 +5,7 @@ using OrleansKv.Replication.Operations;
 namespace OrleansKv.Cluster.Tests.Silos;
 
 /// <summary>A node that was suspended; tests/Process.Tests/KillTests.cs has its HTTP clients.</summary>
-/// <remarks>docs/internals/protocol.md, rule R17.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, rule R17.</remarks>
 [Collection(SiloCollection.Name)]
 public sealed class PauseTests(SiloCluster cluster) : SiloTest(cluster)
 {

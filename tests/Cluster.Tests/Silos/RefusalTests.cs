@@ -37,7 +37,7 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
             () => store.WatchAsync(new() { Prefix = TooLong, Snapshot = true }, default));
     }
 
-    /// <summary>docs/internals/protocol.md, rule R51.</summary>
+    /// <summary>docs/internals/protocol/deletion.md, rule R51.</summary>
     [Fact]
     public async Task What_belongs_to_the_store_is_out_of_reach_of_Orleans_clients()
     {

@@ -3,7 +3,9 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
-/// <remarks>docs/internals/protocol.md, rules R53 and R54. A copy is written as ballot, value, change number.</remarks>
+/// <remarks>
+/// docs/internals/protocol/replicas.md, rules R53 and R54. A copy is written as ballot, value, change number.
+/// </remarks>
 public sealed class KeyComparisonTests
 {
     private const string None = "-";

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Background;
 
-/// <remarks>docs/internals/protocol.md, Share terms: rules R57 and R58, in the shell of the proposers.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, Share terms: rules R57 and R58, in the shell of the proposers.</remarks>
 public sealed class NewKeyTests : IDisposable
 {
     private static readonly NodeSet Voters = NodeSet.Of([new(1), new(2), new(3)]);

@@ -8,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>Catch-up of A from B, which is a store in memory that answers immediately.</summary>
-/// <remarks>docs/internals/protocol.md, rules R31 to R33.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rules R31 to R33.</remarks>
 public sealed class PeerCatchUpTests : IAsyncDisposable
 {
     private readonly Bench _bench = new();

@@ -8,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>A copies B in pages of ten rows.</summary>
-/// <remarks>docs/internals/protocol.md, rule R117.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rule R117.</remarks>
 public sealed class SortedCopyTests : IDisposable
 {
     private const int Keys = 200;

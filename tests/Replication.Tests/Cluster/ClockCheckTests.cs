@@ -3,7 +3,7 @@ using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <remarks>docs/internals/protocol.md, rule R49.</remarks>
+/// <remarks>docs/internals/protocol/expiry.md, rule R49.</remarks>
 public sealed class ClockCheckTests
 {
     private const long Second = 1000;

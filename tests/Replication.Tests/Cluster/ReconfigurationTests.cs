@@ -3,7 +3,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <remarks>docs/internals/protocol.md, Changing the voters.</remarks>
+/// <remarks>docs/internals/protocol/nodes.md, Changing the voters.</remarks>
 public sealed class ReconfigurationTests
 {
     private const string Listed = "A,B,C,D,E,F,G,H";

@@ -7,7 +7,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>When the nodes of a cluster begin to use what is new.</summary>
-/// <remarks>docs/internals/protocol.md, R59.</remarks>
+/// <remarks>docs/internals/protocol/versions.md, R59.</remarks>
 public sealed class FeatureLevelTests
 {
     [Fact]

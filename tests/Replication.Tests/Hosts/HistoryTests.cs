@@ -9,7 +9,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>Histories through the engines of three real hosts: rights, applications, sizes, backups, watches.</summary>
-/// <remarks>docs/internals/protocol.md, History.</remarks>
+/// <remarks>docs/internals/protocol/history.md.</remarks>
 public sealed class HistoryTests : IAsyncLifetime
 {
     private static readonly Caller Admin = new(Grant.Everything("an admin"), DoorRules.Default);

@@ -8,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Hosts;
 
-/// <remarks>docs/internals/protocol.md, Changing the voters. The simulation tests the rules themselves.</remarks>
+/// <remarks>docs/internals/protocol/nodes.md, Changing the voters. The simulation tests the rules themselves.</remarks>
 public sealed class RemovalTests
 {
     [Fact]

@@ -52,7 +52,7 @@ public sealed class ThreeHostsTests
             Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R24.</remarks>
+    /// <remarks>docs/internals/protocol/deletion.md, rule R24.</remarks>
     [Fact]
     public async Task A_clear_that_names_its_epoch_is_repeated_at_any_node_without_deleting_what_came_after_it()
     {
@@ -74,7 +74,7 @@ public sealed class ThreeHostsTests
             cluster[at].Store.ClearEpochAsync(epoch, CancellationToken.None).AsTask().Soon();
     }
 
-    /// <remarks>docs/internals/protocol.md, Share terms.</remarks>
+    /// <remarks>docs/internals/protocol/owners.md, Share terms.</remarks>
     [Fact]
     public async Task A_new_key_needs_no_prepare_at_its_owner_also_after_a_clear()
     {
@@ -104,7 +104,7 @@ public sealed class ThreeHostsTests
     }
 
     /// <summary>One key has a tombstone, one a proposer with a term, one is new; a replica misses the clear.</summary>
-    /// <remarks>docs/internals/protocol.md, rule R42.</remarks>
+    /// <remarks>docs/internals/protocol/deletion.md, rule R42.</remarks>
     [Fact]
     public async Task After_a_clear_with_a_floor_every_revision_is_above_it_whichever_two_replicas_answer()
     {

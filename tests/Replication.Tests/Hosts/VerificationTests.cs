@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>All replicas are compared while they serve.</summary>
-/// <remarks>docs/internals/protocol.md, rules R53 to R55.</remarks>
+/// <remarks>docs/internals/protocol/replicas.md, rules R53 to R55.</remarks>
 public sealed class VerificationTests
 {
     private const long Fast = 1L << 30;

@@ -24,7 +24,7 @@ public sealed class DeletedRunsTests
         Assert.False(three.OwnReplica.Runs.Contains(hidden));
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R144.</remarks>
+    /// <remarks>docs/internals/protocol/listing.md, rule R64.</remarks>
     [Fact]
     public void Keys_with_histories_stay_listed_if_their_run_is_dropped_during_a_wider_proof()
     {

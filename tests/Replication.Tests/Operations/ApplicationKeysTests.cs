@@ -7,7 +7,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <remarks>docs/internals/protocol.md, R61.</remarks>
+/// <remarks>docs/internals/protocol/deletion.md, R61.</remarks>
 public sealed class ApplicationKeysTests : IAsyncLifetime
 {
     private HostCluster _cluster = null!;

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Support;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>A sends increments of a key to B, whose grain misbehaves.</summary>
-/// <remarks>docs/internals/protocol.md, rules R68 to R70.</remarks>
+/// <remarks>docs/internals/protocol/owners.md, rules R68 to R70.</remarks>
 public sealed class ChangeDispatchesTests : IAsyncLifetime
 {
     private static readonly Key K = HostCluster.KeyOwnedBy("B");

@@ -65,7 +65,7 @@ public sealed class ClearingTests
         Assert.IsType<WriteResult.NotApplied>(await EndAsync());
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R42.</remarks>
+    /// <remarks>docs/internals/protocol/deletion.md, rule R42.</remarks>
     [Fact]
     public async Task A_clear_with_a_floor_raises_it_at_a_majority_before_it_installs_the_next_epoch()
     {
@@ -84,7 +84,7 @@ public sealed class ClearingTests
     }
 
     /// <summary>The epoch that follows is above the one of every replica that raised its floor.</summary>
-    /// <remarks>docs/internals/protocol.md, rule R42.</remarks>
+    /// <remarks>docs/internals/protocol/deletion.md, rule R42.</remarks>
     [Fact]
     public async Task The_epoch_of_a_clear_with_a_floor_comes_from_the_answers_of_the_raise()
     {

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Support;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Node A proposes and reads; B and C have other clocks.</summary>
-/// <remarks>docs/internals/protocol.md, rules R46 to R48.</remarks>
+/// <remarks>docs/internals/protocol/expiry.md, rules R46 to R48.</remarks>
 public sealed class ClockTests : IDisposable
 {
     private const long Hour = 3_600_000;

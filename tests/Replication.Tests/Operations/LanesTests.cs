@@ -2,7 +2,7 @@ namespace OrleansKv.Replication.Tests.Operations;
 
 public sealed class LanesTests
 {
-    /// <remarks>A shared read of a slot relies on this: docs/internals/protocol.md, rule R97.</remarks>
+    /// <remarks>A shared read of a slot relies on this: docs/internals/protocol/transactions.md, rule R97.</remarks>
     [Fact]
     public async Task What_arrives_during_a_round_shares_the_next_ones_even_if_that_round_fails()
     {

@@ -8,7 +8,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Keys that clients wrote before the prefix "_/" was reserved.</summary>
-/// <remarks>docs/internals/protocol.md, System keys.</remarks>
+/// <remarks>docs/internals/protocol/deletion.md, System keys.</remarks>
 public sealed class LegacyKeysTests
 {
     private static readonly string[] Names = ["_/", "_/apps", "_/mine", "_/tokens2"];

@@ -67,7 +67,7 @@ public sealed class NodeStoreTests
         Assert.Equal("1", await cluster.GetAsync("A", K.Text));
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R60.</remarks>
+    /// <remarks>docs/internals/protocol/retries.md, rule R60.</remarks>
     [Fact]
     public void A_pause_that_is_too_short_for_a_refusal_counts_in_the_age_of_a_retry()
     {
@@ -90,7 +90,7 @@ public sealed class NodeStoreTests
         }
     }
 
-    /// <remarks>docs/internals/protocol.md, rule R17.</remarks>
+    /// <remarks>docs/internals/protocol/owners.md, rule R17.</remarks>
     [Fact]
     public void What_waited_in_the_socket_of_a_paused_node_is_not_applied()
     {

@@ -7,7 +7,7 @@ using OrleansKv.Replication.Support;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Every <see cref="OperationCase"/> at a proposer.</summary>
-/// <remarks>docs/internals/protocol.md, Computed changes and R59.</remarks>
+/// <remarks>docs/internals/protocol/registers.md, Computed changes and R59.</remarks>
 public sealed class OperationTests : IDisposable
 {
     private static readonly Key K = Key.From("k");
@@ -102,7 +102,7 @@ public sealed class OperationTests : IDisposable
         Assert.Equal(Value.FromText("x"), await ValueAsync());
     }
 
-    /// <remarks>R66.</remarks>
+    /// <remarks>R18.</remarks>
     [Fact]
     public async Task An_entry_drops_the_oldest_returned_values_to_hold_no_more_than_one_longest_value()
     {

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <remarks>docs/internals/protocol.md, rule R60.</remarks>
+/// <remarks>docs/internals/protocol/retries.md, rule R60.</remarks>
 public sealed class RepeatTimeTests
 {
     /// <param name="quiet">Milliseconds between the last id that the key has lost and the first attempt.</param>

@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <remarks>docs/internals/protocol.md, rules R50 to R52.</remarks>
+/// <remarks>docs/internals/protocol.md, rules R50, R51 and R111.</remarks>
 public sealed class SystemKeysTests : IAsyncLifetime
 {
     private const string In = "membership/";

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <remarks>docs/internals/protocol.md, rule R46.</remarks>
+/// <remarks>docs/internals/protocol/expiry.md, rule R46.</remarks>
 public sealed class PeerClockTests
 {
     private const long Hour = 3_600_000;

@@ -10,7 +10,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Snapshots;
 
 /// <summary>A's real replica in a cut with B, whose answer the test delays.</summary>
-/// <remarks>docs/internals/protocol.md, R79 to R81.</remarks>
+/// <remarks>docs/internals/protocol/backups.md, R79 to R81.</remarks>
 public sealed class CutChainTests : IDisposable
 {
     private static readonly Key K = Key.From("k");

@@ -7,7 +7,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Snapshots;
 
 /// <summary>A lists keys with the help of B. A key that is read by itself has the value "read".</summary>
-/// <remarks>docs/internals/protocol.md, R88.</remarks>
+/// <remarks>docs/internals/protocol/listing.md, R88.</remarks>
 public sealed class QuorumPageTests
 {
     private readonly Bench _bench = new();

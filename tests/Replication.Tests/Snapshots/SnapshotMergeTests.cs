@@ -8,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Snapshots;
 
 /// <summary>The snapshots of A and B make a backup; C is outside the cut.</summary>
-/// <remarks>docs/internals/protocol.md, R82 to R85.</remarks>
+/// <remarks>docs/internals/protocol/backups.md, R82 to R85.</remarks>
 public sealed class SnapshotMergeTests
 {
     private readonly Bench _bench = new();

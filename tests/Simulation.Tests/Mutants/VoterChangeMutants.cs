@@ -77,7 +77,7 @@ internal static class VoterChangeMutants
             typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
     ];
 
-    /// <summary>Rules R117 and R118.</summary>
+    /// <summary>Rules R75 and R117.</summary>
     private static IEnumerable<Mutant> OfCopies =>
     [
         In("changes-behind-copy", "a copy in key order covers the changes up to its end", new(

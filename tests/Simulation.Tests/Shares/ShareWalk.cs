@@ -4,7 +4,7 @@ namespace OrleansKv.Simulation.Shares;
 
 /// <summary>
 /// A random walk through what three replicas can do to two keys that are written, deleted and erased, with and without
-/// share terms (rules R56 to R58, R126 and R127). The rules are the product's; messages, catch-up, erasing, clears and
+/// share terms (rules R56 to R58, and R127). The rules are the product's; messages, catch-up, erasing, clears and
 /// crashes happen one at a time and in any order, which whole hosts reach only rarely.
 /// </summary>
 internal sealed class ShareWalk
@@ -12,7 +12,7 @@ internal sealed class ShareWalk
     /// <summary>The theme of feature level 4, where share terms cover only keys without a value.</summary>
     public const string NewKeys = "new-keys";
 
-    /// <summary>The theme with a key of an application, whose nodes go from feature level 3 to 5 (rule R122).</summary>
+    /// <summary>The theme with a key of an application, whose nodes go from feature level 3 to 5 (rule R56).</summary>
     public const string Upgrade = "upgrade";
 
     private const int Steps = 1200;

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>The <see cref="VoterChangeScenarios"/> of copies and digests in key order (rules R117 and R118).</summary>
+/// <summary>The <see cref="VoterChangeScenarios"/> of copies and digests in key order (rules R75 and R117).</summary>
 internal static class FillScenarios
 {
     /// <summary>

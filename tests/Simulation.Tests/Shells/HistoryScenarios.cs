@@ -7,7 +7,7 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>Histories that meet stale nodes, locks, time, full disks and backups (R130 to R139, R144, R145).</summary>
+/// <summary>Histories that meet stale nodes, locks, time, full disks and backups (R64, R130 to R139, R145).</summary>
 internal static class HistoryScenarios
 {
     /// <summary>With transactions, the witness does not take the ids of nodes for expiries.</summary>

@@ -3,7 +3,7 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>Share terms at whole hosts without key grains (rules R110, R122, R126 and R127).</summary>
+/// <summary>Share terms at whole hosts without key grains (rules R56, R110 and R127).</summary>
 internal static class ShareScenarios
 {
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]

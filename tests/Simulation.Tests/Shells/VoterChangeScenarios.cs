@@ -198,7 +198,7 @@ internal static class VoterChangeScenarios
     }
 
     /// <summary>
-    /// C misses a delete, is being replaced, and gets its vote back when that is canceled (rule R77).
+    /// C misses a delete, is being replaced, and gets its vote back when that is canceled (rule R28).
     /// </summary>
     private static void EraseThenCancel(Stage stage)
     {

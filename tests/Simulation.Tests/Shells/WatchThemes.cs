@@ -1,6 +1,6 @@
 namespace OrleansKv.Simulation.Shells;
 
-/// <summary>Plans in which clients watch all keys: docs/internals/protocol.md, Watches.</summary>
+/// <summary>Plans in which clients watch all keys: docs/internals/protocol/watches.md.</summary>
 internal static class WatchThemes
 {
     public static ShellPlan Any(ShellPlan plan) => (plan.Seed % 3) switch

@@ -99,7 +99,7 @@ internal sealed class NextKeys(
         }
     }
 
-    /// <summary>Keys alone are cheaper to read, but only a page skips deleted keys with a history (R144).</summary>
+    /// <summary>Keys alone are cheaper to read, but only a page skips deleted keys with a history (R64).</summary>
     private async Task<CandidatePage?> ScanAsync(KeySelection keys, int values) =>
         replica.Runs.HasHistoriesIn(keys.Span)
         && await QuorumPage.TryReadAsync(cluster, keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page

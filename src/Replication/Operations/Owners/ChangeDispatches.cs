@@ -63,7 +63,7 @@ internal sealed class ChangeDispatches(
 
     /// <summary>
     /// If a client's retry is forgotten, that may concern an attempt at another node (rule R60), or one that was
-    /// applied and has lost the value that it returned (rule R66).
+    /// applied and has lost the value that it returned (rule R18).
     /// </summary>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
         || (change is { Fence: not null, IsRetry: false }

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Runs the transactions that this node receives (docs/internals/protocol.md, Transactions), and executes each one
+/// Runs the transactions that this node receives (docs/internals/protocol/transactions.md), and executes each one
 /// again until it is not aborted.
 /// </summary>
 internal sealed class Coordinator(

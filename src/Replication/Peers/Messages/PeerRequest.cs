@@ -69,7 +69,7 @@ public abstract record PeerRequest
     /// <param name="Values">The answer ends after so many that have one.</param>
     public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration)
     {
-        /// <summary>Deleted keys with a history may be left out (rule R144). Never sent to a peer.</summary>
+        /// <summary>Deleted keys with a history may be left out (rule R64). Never sent to a peer.</summary>
         internal bool SkipsHistories { get; init; }
     }
 
@@ -94,7 +94,7 @@ public abstract record PeerRequest
         public bool WithEntries { get; init; }
 
         /// <summary>
-        /// Whether deleted keys with a history may be left out (rule R144). The size says so, because release 0.6 knows
+        /// Whether deleted keys with a history may be left out (rule R64). The size says so, because release 0.6 knows
         /// no flag for it, and asks for <see cref="MaxBytes"/> when it lists histories.
         /// </summary>
         public bool SkipsHistories => Bytes < MaxBytes && Snapshot == 0;
@@ -160,7 +160,7 @@ public abstract record PeerRequest
     public sealed record HandOver(Request.Seal Seal, string? After, int Limit)
         : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
 
-    /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R117 and R118).</summary>
+    /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R75 and R117).</summary>
     /// <param name="After">Null: from the first key.</param>
     /// <param name="Seal">It is stored first, as for a <see cref="HandOver"/>.</param>
     internal sealed record Heads(string? After, int Limit, Request.Seal? Seal = null)
