@@ -1,7 +1,7 @@
 namespace OrleansKv.OrleansClient;
 
 /// <param name="ByKey">
-/// Calls the key's grain directly, on whichever node it is, instead of a node's store grain.
+/// Uses the interface of the key's grain. The call still enters at the store grain of a gateway.
 /// </param>
 internal sealed record Arguments(
     string Invariant, string ConnectionString, bool ByKey, string Command, string Key, string? Value)

@@ -24,7 +24,10 @@ public static class Limits
     /// <summary>How long a deleted key keeps its history if its policy names no age: it is erased in the end.</summary>
     public static readonly TimeSpan DeletedHistoryAge = TimeSpan.FromDays(30);
 
-    /// <summary>Operation ids an entry keeps: the window in which a retry is recognized.</summary>
+    /// <summary>
+    /// Operation ids that an entry keeps to recognize retries: every accept carries them all. The replicas remember
+    /// older ids of a busy key for a while (rules R70 and R125).
+    /// </summary>
     public const int AppliedChanges = 16;
 
     /// <summary>Changes in one accept: no more than one entry keeps ids (rule R13).</summary>

@@ -9,8 +9,8 @@ using OrleansKv.Providers;
 namespace OrleansKv.Embedded;
 
 /// <summary>
-/// The keys of an application through the node in this process, which proposes every change itself. It retries by the
-/// rules of the other clients.
+/// The keys of an application through the node in this process, which proposes a change itself or forwards it to the
+/// key's owner (rule R110). It retries by the rules of the other clients.
 /// </summary>
 internal sealed class LocalClient(ILocalEngine node, string application, ILogger log, TimeProvider time, Random random)
     : IChangeClient, IHasReplica

@@ -7,10 +7,6 @@ namespace OrleansKv.Client;
 /// Operations on keys as requests, for the clients and the command line. A change carries an idempotency key, the
 /// same for all its attempts.
 /// </summary>
-/// <remarks>
-/// Only plain keys go into the path: proxies decode a path before they normalize it, so no escape protects the others.
-/// Using the query for all keys would bypass the rules and logs of proxies.
-/// </remarks>
 internal static class KeyRequests
 {
     public static KvRequest Get(Key key, bool raw, Consistency consistency = Consistency.Linearizable)

@@ -86,7 +86,8 @@ internal static class KeyAddress
 
     /// <summary>
     /// Escapes do not protect a path, because proxies decode it first. Then they merge slashes and resolve dots; some
-    /// also trim dots and spaces, cut at ';', read '\' as '/', or decode again. They leave a query alone.
+    /// also trim dots and spaces, cut at ';', read '\' as '/', or decode again. They leave a query alone. Plain keys
+    /// still go into the path, because the rules and logs of proxies use it.
     /// </summary>
     private static bool SurvivesProxies(ReadOnlySpan<char> key)
     {

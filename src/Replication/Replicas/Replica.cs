@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// The acceptor of this node and its store. One writer thread commits everything that waits in one transaction and
+/// The acceptor of this node and its store. One writer thread commits the waiting requests in a bounded batch and
 /// replies after it (group commit); requests that change nothing are answered immediately, from committed state.
 /// </summary>
 public sealed class Replica : IDisposable
