@@ -62,6 +62,7 @@ public sealed class TutorialTests : IAsyncLifetime
     public async Task The_key_of_the_README_survives_a_crash()
     {
         await OkAsync("./kv up --detach");
+        await PromptAsync(Read("README.md").Section("## Try it").Code("text").Single());
         await ShellAsync(Read("README.md").Code("console").Single());
     }
 
