@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// The values of <see cref="ClusterStatus.ProblemCode"/>, which docs/operations.md explains. A released code keeps its
 /// meaning: a recovery disregards a node that reports <see cref="NoVote"/> or <see cref="Filling"/>.
 /// </summary>
-/// <remarks>They are strings, because a new member of an enum would break older readers.</remarks>
+/// <remarks>They are strings, because a new member of an enumeration would break older readers.</remarks>
 internal static class ProblemCodes
 {
     public const string NoVote = "no-vote";
