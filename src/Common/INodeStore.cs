@@ -16,12 +16,6 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
 
-    /// <summary>False until all nodes run a program that knows them.</summary>
-    bool HasTransactions { get; }
-
-    /// <summary>False until all nodes run a program that joins the receipts of a transaction's keys.</summary>
-    bool JoinsReceipts => true;
-
     /// <summary>How long a deleted key is kept at least, with the ids of its last changes: timing.grace.</summary>
     TimeSpan Grace => TimeSpan.MaxValue;
 

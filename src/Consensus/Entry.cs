@@ -98,15 +98,6 @@ public sealed record Entry(
     public Entry WithoutPast() => HasPast ? this with { History = History! with { Past = PastRevisions.None } } : this;
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
-
-    /// <summary>The lowest feature level whose programs can read it.</summary>
-    public int Level => History is not null ? FeatureLevel.Histories
-        : LogRevision != 0 ? FeatureLevel.RetryLog
-        : Lock is { Span: > 1 } ? FeatureLevel.Groups
-        : Value is { Bytes.Length: > Limits.ValueBytes } ? FeatureLevel.LargeTransactions
-        : Lock is not null ? FeatureLevel.Transactions
-        : SinceTime != 0 || Applied.LatestTime != 0 ? FeatureLevel.Times
-        : FeatureLevel.First;
 }
 
 /// <summary>A change whose id an entry keeps, with its result.</summary>

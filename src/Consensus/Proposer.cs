@@ -156,9 +156,9 @@ public sealed class Proposer(
     public (Ballot Last, long ConfigurationEpoch) Park()
     {
         var isResumable = IsIdle && !_isContested && _chosen?.Epoch == _epoch;
-        var last = isResumable && Claim is not { IsRepeatable: true } ? (_ballot, _configuration) : default;
+        var last = isResumable && Claim is null ? (_ballot, _configuration) : default;
         // Under a new term, the first accept of a busy key would be the identity (rule R70).
-        if (isResumable && Claim is { IsRepeatable: true } claim && DroppedIds.IsBusy(_chosen!)) claim.Park(_ballot);
+        if (isResumable && DroppedIds.IsBusy(_chosen!)) Claim?.Park(_ballot);
         if (isResumable) DropTerm();
         _isContested = true; // operations that still wait need a prepare
         _claim?.GiveUp();
@@ -269,8 +269,7 @@ public sealed class Proposer(
         if (_queue.Count == 0) return;
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
         _tally.Restart(terms.Quorum);
-        var isVoid = _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch || _ballot.IsLastOfTerm
-            || (_ballot.IsClaimed && _chosen is { IsVacant: true } && Claim is not { IsRepeatable: true });
+        var isVoid = _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch || _ballot.IsLastOfTerm;
         if (isVoid || _isContested || (_chosen is null && !_isPrepared)) Prepare(epoch, now);
         else if (_chosen is null) WriteAfterPrepare(now);
         else Propose(_chosen, now);

@@ -63,7 +63,7 @@ public abstract record Request(long Epoch)
     /// <param name="Voters">The nodes that share the keys.</param>
     public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch)
     {
-        public ShareScope Scope { get; init; } = ShareScope.NewKeys;
+        public ShareScope Scope { get; init; }
     }
 
     /// <summary>

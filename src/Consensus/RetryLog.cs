@@ -51,14 +51,13 @@ internal sealed class RetryLog
     }
 
     /// <summary>The notes that the log lacks and has room for, as many as one write takes.</summary>
-    /// <param name="capacity">The most notes that the format of the log holds.</param>
-    public List<RetryNote> NotesFor(IEnumerable<Change> retries, int capacity, long earliest, long latest)
+    public List<RetryNote> NotesFor(IEnumerable<Change> retries, long earliest, long latest)
     {
         var (notes, count) = (new List<RetryNote>(), CountAt(earliest));
         foreach (var retry in retries.Where(Lacks).OrderBy(one => one.FirstSentAfter.Milliseconds)
                      .DistinctBy(RetryNote.NameOf))
             if (notes.Count < RetryLogPage.LargestAppend
-                && count + notes.Count < Math.Min(capacity, retry.IsBulk ? BulkCapacity : Capacity))
+                && count + notes.Count < (retry.IsBulk ? BulkCapacity : Capacity))
                 notes.Add(RetryNote.Of(retry, latest));
         return notes;
     }

@@ -19,9 +19,6 @@ internal sealed class RetryLogPage
     /// <summary>The most notes in one write: the appends of several nodes fit into one value.</summary>
     public const int LargestAppend = 10_000;
 
-    /// <summary>So many notes fit into one value, which is the whole log below feature level 5.</summary>
-    public const int LargestValue = 50_000;
-
     private const int NoteBytes = 20;
     private const string Segmented = "application/x-retry-log";
 
@@ -68,8 +65,7 @@ internal sealed class RetryLogPage
     }
 
     /// <summary>The bytes that add the notes to a head.</summary>
-    public static Value Appendix(IReadOnlyList<RetryNote> notes) =>
-        Encode(new(notes.Count * NoteBytes), notes, Segmented);
+    public static Value Appendix(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes);
 
     public IEnumerable<RetryNote> NotesFrom(int first) => Enumerable.Range(first, Count - first).Select(NoteAt);
 
@@ -80,22 +76,13 @@ internal sealed class RetryLogPage
     {
         var to = Header(notes.Count, epoch, latest);
         to.Number(Count > 0 ? Version.Revision : Previous);
-        return Encode(to, notes, Segmented);
-    }
-
-    /// <summary>The next value below feature level 5: without the expired notes, and with the new ones.</summary>
-    /// <inheritdoc cref="Successor"/>
-    public Value Rewritten(IReadOnlyList<RetryNote> notes, long epoch, long earliest, long latest)
-    {
-        var all = RetryNote.Current(NotesFrom(0), earliest, latest).Concat(notes).Take(LargestValue)
-            .OrderBy(note => note.Name).ToList();
-        return Encode(Header(all.Count, epoch, latest), all, OrleansKv.Value.Binary);
+        return Encode(to, notes);
     }
 
     private static Key SystemKey(string name) =>
         Key.TryCreateAny($"_/membership/{name}", out var key, out _) ? key : default;
 
-    private static Value Encode(ByteWriter to, IReadOnlyList<RetryNote> notes, string type)
+    private static Value Encode(ByteWriter to, IReadOnlyList<RetryNote> notes)
     {
         foreach (var note in notes)
         {
@@ -103,7 +90,7 @@ internal sealed class RetryLogPage
             to.UInt64((ulong)note.FirstSentAfter);
             to.UInt32(note.NotedAtSecond);
         }
-        return new(to.WrittenMemory, type);
+        return new(to.WrittenMemory, Segmented);
     }
 
     /// <summary>A time of the last clear that lies ahead is from clocks that were wrong, and is lowered.</summary>

@@ -20,16 +20,13 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
 
     internal long ConfigurationEpoch => share.ConfigurationEpoch;
 
-    /// <summary>Whether the key can be claimed again once it has a value.</summary>
-    internal bool IsRepeatable => share.Request.Scope == ShareScope.AllKeys;
-
     /// <summary>What the promises of a majority would have shown, by the row of this node's replica alone.</summary>
     /// <param name="row">It must have been read after the key was claimed.</param>
     /// <param name="state">It must have been read after the row.</param>
     /// <returns>Null if the key needs a prepare.</returns>
     public Reply.Promise? PromiseOf(Register? row, ReplicaState state)
     {
-        if ((row is not null && !IsRepeatable) || row?.Entry?.Epoch > Epoch) return null;
+        if (row?.Entry?.Epoch > Epoch) return null;
         var reply = Acceptor.On(state, row, new Request.Prepare(key, Epoch, term)).Reply;
         if (reply is Reply.Rejected rejected && rejected.Promised != row?.Promised) share.IsDoubted = true;
         // If floors refuse the accept that begins a key, its outcome may be unknown (rule R16).

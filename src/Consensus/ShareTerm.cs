@@ -45,8 +45,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     internal long Revision => revision;
 
     /// <summary>The node that can claim the key under a term like this one; null if none can.</summary>
-    public NodeId? OwnerOf(Key key) =>
-        (request.Scope == ShareScope.NewKeys ? key.IsSystem : key.IsVital) ? null : Rendezvous.Owner(key.Text, _voters);
+    public NodeId? OwnerOf(Key key) => key.IsVital ? null : Rendezvous.Owner(key.Text, _voters);
 
     /// <summary>Whether keys may still be claimed under it.</summary>
     public bool IsValid(ITermSource terms)

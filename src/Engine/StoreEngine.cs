@@ -74,9 +74,6 @@ public sealed class StoreEngine(
             : ApplyAsync(caller, key, change, cancellation);
     }
 
-    /// <inheritdoc cref="INodeStore.HasTransactions"/>
-    public bool HasTransactions => store.HasTransactions;
-
     /// <inheritdoc cref="INodeStore.Grace"/>
     public TimeSpan Grace => store.Grace;
 

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Client;
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Backups;
@@ -14,7 +13,6 @@ using OrleansKv.Hosting.Options;
 using OrleansKv.Providers;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Embedded;
@@ -275,11 +273,9 @@ internal sealed class EmbeddedNode(
     private async Task<string?> AskReplicaAsync(RequestedVoterChange change)
     {
         if (Volatile.Read(ref _failure) is { } failure) throw new StartException(failure.Message, failure);
+        if (Host.Status is { Ready: false, ProblemCode: ProblemCodes.OlderNodes } old) return old.Problem;
         if (change.Missing is { } missing) return Host.NoVoteReason is null ? missing + Absent() : missing;
-        if (Host.IsReady)
-            return Host.Cluster.Node.Level >= FeatureLevel.Applications
-                ? null
-                : $"a new cluster needs all nodes{Absent()}";
+        if (Host.IsReady) return null;
         if (Host.NoVoteReason is null) return Host.Status.Problem + Absent();
         return _options.ReplaceLostDisk
             ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Cluster.Self)}".TrimEnd(' ', '.')
@@ -291,7 +287,7 @@ internal sealed class EmbeddedNode(
     private string Absent()
     {
         var (voters, listed) = (Host.Cluster.Replicas.Quorum.Members, _options.NodesOf(_options.Nodes));
-        var absent = Host.Cluster.Replicas.Where(link => !link.IsReachable && link.Node != Host.Cluster.Self) & listed;
+        var absent = Host.Cluster.Replicas.Where(link => !link.IsAnswering && link.Node != Host.Cluster.Self) & listed;
         return (absent.IsEmpty ? "" : $"; no answer from {_options.Describe(absent)}")
             + ((voters - listed).IsEmpty ? "" : $"; Nodes lacks {voters - listed}: to remove a node, keep it there "
                 + "and name it in Leaving");

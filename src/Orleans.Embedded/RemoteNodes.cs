@@ -43,7 +43,7 @@ internal sealed class RemoteNodes(OrleansKvEmbeddedOptions given, TimeProvider t
         {
             var status = await client.GetStatusAsync(cancellation);
             return (!status.Ready ? status.Problem ?? $"{status.Node} is not ready"
-                : status.FeatureLevel < FeatureLevel.Applications ? "a new cluster needs all nodes"
+                : status.FeatureLevel == FeatureLevel.First ? "a new cluster needs all nodes" // up to 0.6
                 : null, false);
         }
         catch (StoreUnavailableException e)

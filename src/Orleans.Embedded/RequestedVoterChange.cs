@@ -76,7 +76,7 @@ internal sealed class RequestedVoterChange(
     /// <returns>What it waits for; null if it has begun.</returns>
     private async Task<string?> BeginAsync(NodeSet add, NodeSet remove, CancellationToken cancellation)
     {
-        if (!host.IsReady || host.Cluster.Node.Level < FeatureLevel.Applications) return null; // the start reports it
+        if (!host.IsReady) return null; // the start reports it
         NodeSet inUse = default;
         try
         {

@@ -20,9 +20,6 @@ internal sealed class LocalNode(
     /// </summary>
     private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
 
-    private static readonly PeerReply.Reconfigured UpgradeFirst =
-        new("Some nodes run a newer version: finish the upgrade, and the disk can be replaced.");
-
     public FrameIdentity? Identity => voters.Identity;
 
     public int Level => voters.Level;
@@ -51,13 +48,11 @@ internal sealed class LocalNode(
 
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
-        if (replica.Store.Level < FeatureLevel.ForgottenOutcomes) reply = ForOlderPeers(reply);
         if (RefusalOf(request) is { } refusal) reply(refusal);
         else if (request is PeerRequest.GrainRead get) operations.Reads.Answer(get, reply);
         else if (request is PeerRequest.Ping) reply(Pong());
         else if (request is PeerRequest.News announced) Answer(announced, reply);
         else if (request is PeerRequest.ForOwner forward) _ = operations.Forwarded.AnswerAsync(forward, reply);
-        else if (request is PeerRequest.Reconfigure) reply(UpgradeFirst);
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
         else if (request is PeerRequest.Message message) _ = operations.Messages.AnswerAsync(message, reply);
@@ -68,13 +63,7 @@ internal sealed class LocalNode(
         else Offload(request, reply);
     }
 
-    /// <summary>A replica that holds history policies has entered their feature level (rule R132).</summary>
-    private PeerReply.Pong Pong() => new(health.OwnStatus with
-    {
-        StoredPolicies = replica.Store.Level >= FeatureLevel.Histories ? replica.PolicyVersion : 0,
-    });
-
-    private static Action<PeerReply> ForOlderPeers(Action<PeerReply> reply) => answer => reply(answer.ForOlderPeer());
+    private PeerReply.Pong Pong() => new(health.OwnStatus with { StoredPolicies = replica.PolicyVersion });
 
     /// <summary>
     /// Whether a node is answered but not believed, such as a removed one that is no longer listed. A node that is in
@@ -86,7 +75,7 @@ internal sealed class LocalNode(
     private PeerReply.Unreachable? RefusalOf(PeerRequest request) => request switch
     {
         _ when range.ProblemOf(request) is { } problem => new(problem),
-        PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.Reconfigure => null,
+        PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward => null,
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.MayPromiseShare => CatchingUp,
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,

@@ -30,8 +30,8 @@ internal sealed class ReplicaHealth(
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, own.IsYielding)
     {
         IsFilling = own.IsFilling || IsAwaited,
-        ActiveSilos = disk.Level >= FeatureLevel.SiloOwners ? local.Grains?.ActiveSilos ?? default : default,
-        UsedPolicies = disk.Level >= FeatureLevel.Histories ? cluster.Policies.Last.Version : 0,
+        ActiveSilos = local.Grains?.ActiveSilos ?? default,
+        UsedPolicies = cluster.Policies.Last.Version,
     };
 
     /// <summary>The status that GET /_/cluster returns.</summary>
@@ -105,6 +105,7 @@ internal sealed class ReplicaHealth(
         };
         return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
             .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
+            .OrProblem(ProblemCodes.OlderNodes, background.Levels.Problem)
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
             .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm)
             .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem);
@@ -114,7 +115,10 @@ internal sealed class ReplicaHealth(
     {
         var node = options.Node;
         // Programs up to 0.4 recognize the first two by their opening words.
-        if (voters.NoVoteReason is { } reason) return (ProblemCodes.NoVote, $"{node} has no vote: {reason}");
+        if (voters.NoVoteReason is { } reason)
+            return (ProblemCodes.NoVote, background.Levels.Obstacle is (ProblemCodes.OlderNodes, var older)
+                ? $"{node} has no vote: {reason}. But first: {older}"
+                : $"{node} has no vote: {reason}");
         if (own.IsFilling)
             return (ProblemCodes.Filling,
                 $"the new disk of {node} is being filled{(disk.Room >= DiskRoom.Full ? ", but it is full" : "")}");
@@ -127,6 +131,7 @@ internal sealed class ReplicaHealth(
             return (ProblemCodes.NotFormed, voters.Listed.Count > Limits.Voters
                 ? $"{node} has found no cluster among {voters.Listed}, and at most {Limits.Voters} nodes can form one"
                 : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster");
+        if (background.Levels.Obstacle is { } obstacle) return obstacle;
         var names = configuration.Current == configuration.Target
             ? configuration.Names
             : $"both {configuration.Current} and {configuration.Target}";
@@ -174,7 +179,7 @@ internal sealed class ReplicaHealth(
     {
         if (voters.IsRefused(link.Node)) return "not a voter";
         if (voters.Known?.NewDisks.Contains(link.Node) == true) return "joining";
-        if (link.IsReachable) return !votes ? "not a voter" : link.IsFilling ? "joining" : "up";
+        if (link.IsAnswering) return !votes ? "not a voter" : link.IsFilling ? "joining" : "up";
         return link.IsConnected ? "suspected" : "unreachable";
     }
 }

@@ -17,8 +17,8 @@ public sealed class HistoryTests
     public void A_key_without_a_policy_has_no_history_and_keeps_its_feature_level()
     {
         var entry = Apply(New, Put("a") with { Policy = null }, Put("b") with { Policy = Ten with { Count = 0 } });
-        Assert.Equal((null, FeatureLevel.Times), (entry.History, entry.Level));
-        Assert.Equal(FeatureLevel.Histories, Apply(entry, Put("c")).Level);
+        Assert.Null(entry.History);
+        Assert.NotNull(Apply(entry, Put("c")).History);
     }
 
     [Fact]

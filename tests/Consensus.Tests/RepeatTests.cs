@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Tests.Scripting;
@@ -57,11 +56,9 @@ public sealed class RepeatTests
     }
 
     [Fact]
-    public void An_entry_without_times_has_the_bytes_that_older_programs_read()
+    public void An_entry_is_read_back_with_or_without_times()
     {
         var entry = Apply(Entry.Unwritten(1, 0), [.. Enumerable.Range(0, Kept + 1).Select(i => Change($"c{i}"))]);
-        Assert.Equal(FeatureLevel.First, entry.Level);
-        Assert.Equal(FeatureLevel.Times, Busy.Level);
         Assert.Equal([entry, Busy], new[] { entry, Busy }.Select(Copy));
     }
 

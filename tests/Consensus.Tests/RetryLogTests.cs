@@ -10,15 +10,11 @@ public sealed class RetryLogTests
     private const string Note = "177C4A7FB979379E" + "0200000000000000" + "E9030000";
 
     [Fact]
-    public void Below_level_5_it_is_stored_as_these_bytes() => Assert.Equal(
-        "02" + "C0843D" + Note,
-        Convert.ToHexString(RetryLog.Empty.Head.Rewritten([RetryNote.Of(Retry(2), Now)], 2, Now, Now).Bytes.Span));
-
-    [Fact]
     public void A_head_names_the_segment_before_it_and_grows_at_its_end()
     {
         RetryNote[] notes = [RetryNote.Of(Retry(2), Now)];
-        var old = RetryLogPage.Of(RetryLog.Empty.Head.Rewritten(notes, 2, Now, Now), revision: 7);
+        var old = RetryLogPage.Of(new(Convert.FromHexString("02" + "C0843D" + Note), Value.Binary), revision: 7);
+        Assert.Equal(notes, old.NotesFrom(0)); // of feature level 4
         var head = old.Successor(notes, 2, Now);
         Assert.Equal(
             ("02" + "C0843D" + "07" + Note, "application/x-retry-log", Note),
@@ -34,7 +30,6 @@ public sealed class RetryLogTests
         EntryCodec.Write(to, entry);
         var from = new ByteReader(to.Written);
         Assert.Equal(("01050005080700", entry), (Convert.ToHexString(to.Written), EntryCodec.Read(ref from)));
-        Assert.Equal(4, entry.Level);
 
         var write = new LockedWrite(null, 0, new(new(1, 2), 4, true, 0)) { LogRevision = 7 };
         var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [Key.From("k")] = write })!;
@@ -69,14 +64,12 @@ public sealed class RetryLogTests
         Assert.Equal(3, log.FirstSentAfter(Retry(1)).Milliseconds);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_full_log_has_room_again_after_five_minutes_and_no_sooner(bool isSegmented)
+    [Fact]
+    public void Notes_stay_for_five_minutes()
     {
-        var full = Add(RetryLog.Empty, Now, Enumerable.Range(1, 100).Select(Retry), isSegmented, capacity: 100);
-        Assert.True(Add(full, Now + 300_000, [Retry(101)], isSegmented, capacity: 100).Lacks(Retry(101)));
-        var later = Add(full, Now + 301_000, [Retry(101)], isSegmented, capacity: 100);
+        var full = Add(RetryLog.Empty, Now, Enumerable.Range(1, 100).Select(Retry));
+        Assert.Equal((100, 0), (full.CountAt(Now + 300_000), full.CountAt(Now + 301_000)));
+        var later = Add(full, Now + 301_000, [Retry(101)]);
         Assert.Equal((false, true), (later.Lacks(Retry(101)), later.Lacks(Retry(1))));
         Assert.True(full.Trimmed(Now + 301_000, Now + 301_000).Lacks(Retry(1)));
     }
@@ -93,8 +86,9 @@ public sealed class RetryLogTests
                 log.After(RetryLogPage.Of(log.Head.Successor([.. notes], 1, Now), log.Version.Revision + 1), Now, Now);
         }
         var single = Retry(int.MaxValue);
-        var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], RetryLog.Capacity, Now, Now);
+        var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], Now, Now);
         Assert.Equal((1_200_000, RetryNote.Of(single, Now)), (log.CountAt(Now), Assert.Single(room)));
+        Assert.Single(log.NotesFor([single with { IsBulk = true }], Now + 301_000, Now + 301_000));
     }
 
     [Fact]
@@ -102,13 +96,6 @@ public sealed class RetryLogTests
     {
         var log = Add(RetryLog.Empty, 9 * Now, [Retry(1)], isSegmented: true).Trimmed(Now, Now);
         Assert.Equal((1, 0), (log.CountAt(Now + 300_000), log.CountAt(Now + 301_000)));
-    }
-
-    [Fact]
-    public void Below_level_5_the_oldest_notes_make_room_first()
-    {
-        var first = Add(RetryLog.Empty, Now, [Retry(1)], isSegmented: false);
-        Assert.Equal(1, Add(first, Now + 200_000, [Retry(2)], isSegmented: false).CountAt(Now + 301_000));
     }
 
     [Fact]
@@ -121,13 +108,19 @@ public sealed class RetryLogTests
     private static Change Retry(int number) =>
         Change.Increment(new(1, (ulong)number), 1) with { FirstSentAfter = new(number) };
 
-    private static RetryLog Add(
-        RetryLog log, long now, IEnumerable<Change> retries, bool isSegmented, int capacity = RetryLog.Capacity)
+    private static RetryLog Add(RetryLog log, long now, IEnumerable<Change> retries, bool isSegmented = true)
     {
-        var (head, notes) = (log.Head, log.NotesFor(retries, capacity, now, now));
+        var (head, notes) = (log.Head, log.NotesFor(retries, now, now));
         if (isSegmented && head.Count < RetryLogPage.HeadNotes) return log.After(Appended(head, notes), now, now);
-        var next = isSegmented ? head.Successor(notes, 1, now) : head.Rewritten(notes, 1, now, now);
+        var next = isSegmented ? head.Successor(notes, 1, now) : OfLevel4([.. head.NotesFrom(0), .. notes]);
         return log.After(RetryLogPage.Of(next, head.Version.Revision + 1), now, now);
+    }
+
+    /// <summary>As a node of 0.6 writes the whole log while its disk is below level 5.</summary>
+    private static Value OfLevel4(RetryNote[] notes)
+    {
+        byte[] bytes = [1, 0, .. RetryLogPage.Appendix([.. notes.OrderBy(note => note.Name)]).Bytes.Span];
+        return new(bytes, Value.Binary);
     }
 
     private static RetryLogPage Appended(RetryLogPage head, IReadOnlyList<RetryNote> notes)

@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Consensus.Tests;
 
 /// <remarks>docs/internals/protocol/owners.md, Share terms: rules R56, R57 and R127.</remarks>
@@ -10,8 +8,9 @@ public sealed class ShareTermTests
     private static readonly Ballot Low = new(4, new(2), 1, 1);
     private static readonly Ballot Term = new(5, new(1), 1, 0);
 
+    /// <summary>With the promise that an older release has left, which covers only keys without a value.</summary>
     private readonly ReplicaState _state =
-        Acceptor.On(ReplicaState.Initial, null, new Request.PrepareShare(1, Term, Voters)).State;
+        Acceptor.On(ReplicaState.Initial, null, Share(Term, ShareScope.NewKeys)).State;
 
     public static TheoryData<string, Register?> WithoutValue() => new()
     {
@@ -142,13 +141,12 @@ public sealed class ShareTermTests
         Assert.Null(NewShare().TryClaim(system, new Terms()));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { Epoch = 2 }));
         Assert.Null(NewShare().TryClaim(Mine, new Terms { ConfigurationEpoch = 2 }));
-        Assert.Null(NewShare(ShareScope.NewKeys).TryClaim(Mine, new Terms())!.PromiseOf(new(Low, Low, Live()), _state));
     }
 
     private static Request.PrepareShare Share(Ballot term, ShareScope scope) => new(1, term, Voters) { Scope = scope };
 
-    private static ShareTerm NewShare(ShareScope scope = ShareScope.AllKeys) =>
-        new(Share(Term, scope), configuration: 1, revision: 7);
+    private static ShareTerm NewShare() =>
+        new(Share(Term, ShareScope.AllKeys), configuration: 1, revision: 7);
 
     private static Entry Live(long epoch = 1) => new(epoch, 3, new("v"u8.ToArray(), "text/plain"), 0, 0, []);
 

@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Consensus;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
 
@@ -30,7 +28,7 @@ public abstract class ThreeEngines : IAsyncLifetime
         }
         Engines = [.. _hosts.Select(host => NodeEnvironment.NewEngine(host, new()))];
         await Poll.UntilAsync(
-            "a cluster forms", () => _hosts.All(h => h.IsReady && h.Status.FeatureLevel == FeatureLevel.Latest));
+            "a cluster forms", () => _hosts.All(h => h.IsReady));
     }
 
     public async Task DisposeAsync()

@@ -13,7 +13,6 @@ public sealed class AutomaticBackupTests
         var nodes = "ABC".ToDictionary(name => name, name => new { cluster[name].Http, cluster[name].Peer });
         await ConfigureAsync(new { folder, intervalSeconds = 2, keep = 1000 });
         await cluster.OkAsync("up --detach");
-        foreach (var node in "BC") Assert.True((await StatusAsync(node)).FeatureLevel >= 4, "'up' has not waited");
         await cluster.OkAsync("server kill A");
         await cluster.OkAsync("mset d/1 one d/2 two e three");
         await Poll.UntilAsync("the keys are saved", () => cluster.Log.Contains("verified a backup of 3 keys"));

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OrleansKv.Client;
 using OrleansKv.Consensus;
 using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
@@ -18,9 +17,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static readonly ReleasedProgram Today = ReleasedProgram.Today;
 
     [LongFact]
-    public async Task An_upgrade_loses_nothing_and_can_be_taken_back_until_all_nodes_have_it()
+    public async Task A_rolling_upgrade_from_0_6_and_the_way_back_lose_nothing()
     {
-        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level1);
+        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level5);
         await using var cluster = new LocalCluster(membership: "quorum");
         foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
@@ -28,16 +27,13 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         using var clients = new SteadyClients(cluster.Nodes);
         await load.GoOnAsync(writes: 200);
 
-        await RestartAsync(cluster, cluster.A, Today, load);
-        await RestartAsync(cluster, cluster.B, Today, load);
-        foreach (var client in new[] { released, Today }) await client.TourAsync(cluster.Nodes.Select(n => n.Http));
-        // A process of that release reports unknown outcomes for busy keys that it takes over a second time.
-        await RestartAsync(cluster, cluster.C, released, load);
-        await RestartAsync(cluster, cluster.A, released, load);
-        await RestartAsync(cluster, cluster.C, Today, load);
-        Assert.Equal(1, await LevelAsync(cluster.B));
-        await RestartAsync(cluster, cluster.A, Today, load);
-        await RaisedAsync(cluster);
+        foreach (var program in new[] { Today, released })
+        {
+            await RestartAsync(cluster, cluster.A, program, load);
+            await RestartAsync(cluster, cluster.B, program, load);
+            foreach (var client in new[] { released, Today }) await client.TourAsync(cluster.Nodes.Select(n => n.Http));
+            await RestartAsync(cluster, cluster.C, program, load);
+        }
         await load.GoOnAsync(writes: 200);
         await Task.WhenAll(load.StopAsync(), mixed.StopAsync(), clients.StopAsync());
         await load.VerifyAsync(cluster.Nodes);
@@ -49,37 +45,27 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         foreach (var failure in clients.Failures) output.WriteLine(failure);
         Assert.Empty(violations);
         Assert.Empty(clients.Failures);
+    }
 
-        await cluster.A.TerminateAsync();
-        cluster.A.Program = released.Node;
-        Assert.NotEqual(0, await cluster.A.Start().ExitAsync(Poll.Patience));
-        Assert.Contains("start the program version that wrote it", Assert.Single(cluster.A.Process.Errors));
-        cluster.A.Program = Today.Node;
-        await cluster.A.StartAndServeAsync();
+    /// <summary>The empty disks of 0.6 begin at level 1, and that of today's node at level 5.</summary>
+    [LongFact]
+    public async Task A_new_cluster_forms_of_both_releases_and_0_6_opens_the_new_disk()
+    {
+        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level5);
+        await using var cluster = new LocalCluster(membership: "quorum");
+        cluster.B.Program = cluster.C.Program = released.Node;
+        await cluster.StartAsync();
+        var load = new Load(cluster.Nodes);
+        await load.GoOnAsync(writes: 200);
+        await RestartAsync(cluster, cluster.A, released, load);
+        await load.StopAsync();
         await load.VerifyAsync(cluster.Nodes);
     }
 
-    [LongFact]
-    public Task A_rolling_restart_upgrades_from_0_2_without_an_error_and_old_clients_keep_working() =>
-        RollAsync(ReleasedProgram.Level1);
-
-    [LongFact]
-    public Task A_rolling_restart_upgrades_from_0_3_without_an_error_and_old_clients_keep_working() =>
-        RollAsync(ReleasedProgram.Level2);
-
-    [LongFact]
-    public Task A_rolling_restart_upgrades_from_0_4_without_an_error_and_old_clients_keep_working() =>
-        RollAsync(ReleasedProgram.Level3);
-
-    [LongFact]
-    public Task A_rolling_restart_upgrades_from_0_5_without_an_error_and_old_clients_keep_working() =>
-        RollAsync(ReleasedProgram.Level4);
-
-    [LongFact]
-    public Task A_rolling_restart_upgrades_from_0_6_without_an_error_and_old_clients_keep_working() =>
-        RollAsync(ReleasedProgram.Level5);
-
-    private async Task RollAsync(string commit)
+    [Theory, Tier(3)]
+    [InlineData(ReleasedProgram.Level1), InlineData(ReleasedProgram.Level2), InlineData(ReleasedProgram.Level3)]
+    [InlineData(ReleasedProgram.Level4), InlineData(ReleasedProgram.Level5)]
+    public async Task Kv_upgrades_a_release_whose_clients_and_backups_keep_working(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
         await using var cluster = new LocalCluster();
@@ -89,21 +75,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, "up --detach");
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
-            using var clients = new SteadyClients(cluster.Nodes);
-            // Releases before 0.5 may have forgotten the outcome of a retry on a busy key.
-            var retrying = commit is ReleasedProgram.Level4 or ReleasedProgram.Level5
-                ? new RetryingClients(cluster.Nodes)
-                : null;
-            var rolling = Today.KvAsync(home, "restart --rolling");
-            await TransactThroughAsync(
-                cluster, rolling, areNew: commit is ReleasedProgram.Level1 or ReleasedProgram.Level2);
-            output.WriteLine(await rolling);
-            await RaisedAsync(cluster);
-            await clients.ContinueAsync(operations: 500);
-            await clients.StopAsync();
-            if (retrying is not null) output.WriteLine($"{await retrying.StopAndVerifyAsync()} retried increments");
-            output.WriteLine($"{clients.Count} operations, {clients.Failures.Count} errors");
-            Assert.Empty(clients.Failures);
+            await (commit == ReleasedProgram.Level5 ? RollAsync(cluster) : RestartAllAsync(home));
+            Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await Today.KvAsync(home, "clear --yes");
@@ -134,6 +107,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await UseAsync(Today, home, addresses);
             await first.OverOrleansAsync(home, "set _/mine kept");
             Assert.Contains("runs the first release", (await Today.TryKvAsync(home, "restart --rolling")).Error);
+            await first.KvAsync(home, "server kill A");
+            Assert.Contains("stop all nodes", (await Today.TryKvAsync(home, "server start A")).Error);
+            await first.KvAsync(home, "server start A");
             await first.KvAsync(home, "server kill all");
 
             var up = await Today.TryKvAsync(home, "up --detach");
@@ -161,37 +137,23 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Transactions are refused, with a reason, until all nodes know them; none is applied in part.</summary>
-    private async Task TransactThroughAsync(LocalCluster cluster, Task upgrade, bool areNew)
+    private async Task RollAsync(LocalCluster cluster)
     {
-        var options = new OrleansKvHttpOptions { Retry = { Deadline = TimeSpan.FromSeconds(3) } };
-        foreach (var node in cluster.Nodes) options.Nodes.Add(node.Http);
-        using var store = new HttpKeyValueClient(options);
-        string[] keys = ["pair/1", "pair/2"];
-        var both = new Transaction().Then(keys.Select(key => new BatchOperation.Increment(key)));
-        var (committed, unknown, refusals) = (0, 0, new HashSet<string>());
-        await Poll.UntilAsync("transactions commit after the upgrade", async () =>
-        {
-            try
-            {
-                await store.TransactAsync(both);
-                committed++;
-            }
-            catch (OutcomeUnknownException)
-            {
-                unknown++;
-            }
-            catch (Exception e) when (e is KeyValueException or NotSupportedException)
-            {
-                refusals.Add(e.Message);
-            }
-            return upgrade.IsFaulted || (upgrade.IsCompleted && committed > 0);
-        }, 4 * Poll.Patience);
-        await upgrade;
-        output.WriteLine($"{committed} committed, {unknown} unknown; refused with:\n{string.Join('\n', refusals)}");
-        if (areNew) Assert.NotEmpty(refusals);
-        var counts = (await store.GetManyAsync<int>(keys)).Select(entry => entry?.Value ?? 0).Distinct();
-        Assert.InRange(Assert.Single(counts), committed, committed + unknown);
+        using var clients = new SteadyClients(cluster.Nodes);
+        var (retrying, pairs) = (new RetryingClients(cluster.Nodes), new PairedCounters(cluster.Nodes));
+        output.WriteLine(await Today.KvAsync(cluster.Home, "restart --rolling"));
+        await clients.ContinueAsync(operations: 500);
+        await clients.StopAsync();
+        output.WriteLine(
+            $"{await retrying.StopAndVerifyAsync()} retried increments, {await pairs.StopAndVerifyAsync()} "
+            + $"transactions, {clients.Count} operations, {clients.Failures.Count} errors");
+        Assert.Empty(clients.Failures);
+    }
+
+    private static async Task RestartAllAsync(string home)
+    {
+        Assert.Contains("roll through 0.6", (await Today.TryKvAsync(home, "restart --rolling")).Error);
+        await Today.KvAsync(home, "restart");
     }
 
     /// <summary>With kv, over HTTP and over Orleans.</summary>
@@ -230,14 +192,4 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await node.JoinedAsync();
         await load.GoOnAsync(writes: 100, TimeSpan.FromSeconds(2));
     }
-
-    private static async Task RaisedAsync(LocalCluster cluster)
-    {
-        foreach (var node in cluster.Nodes)
-            await Poll.UntilAsync(
-                $"{node.Name} has raised its level", async () => await LevelAsync(node) == FeatureLevel.Latest);
-    }
-
-    private static async Task<int> LevelAsync(Node node) =>
-        (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json().GetProperty("featureLevel").GetInt32();
 }

@@ -16,6 +16,7 @@ public sealed class EditTests : RespTest
     [Fact]
     public async Task A_change_between_the_read_and_the_write_is_not_lost()
     {
+        RefuseLocks();
         _store.Change = async (key, _, apply) =>
         {
             if (++_changes <= 2) await OvertakeAsync(key);
@@ -28,6 +29,7 @@ public sealed class EditTests : RespTest
     [Fact]
     public async Task A_command_that_always_loses_ends_as_not_carried_out()
     {
+        RefuseLocks();
         var time = new FakeTimeProvider();
         _store.Change = async (key, _, apply) =>
         {
@@ -62,6 +64,7 @@ public sealed class EditTests : RespTest
     [InlineData("SET full 1", "-OOM The disks are full")]
     public async Task Only_a_command_that_changed_nothing_asks_to_be_repeated(string command, string reply)
     {
+        RefuseLocks();
         _store.Change = async (key, _, apply) => key switch
         {
             "a" => await apply(),
@@ -94,6 +97,9 @@ public sealed class EditTests : RespTest
             Enumerable.Range(1, 300),
             replies[2..].SelectMany(all => all).Select(reply => int.Parse(reply[1..])).Order());
     }
+
+    /// <summary>As full disks do. Commands then change their keys one by one, by compare-and-set.</summary>
+    private void RefuseLocks() => _store.Inner.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
 
     private async Task OvertakeAsync(string key) =>
         await _store.Inner.ChangeAsync(Key.From(key), Change.Increment(new(1, ++_overtaken), 1), default);

@@ -31,7 +31,7 @@ public sealed class FixtureTests
         Assert.Equal(("expires", "-65"), (Text("k\u00e9y"), Text("counter")));
         Assert.InRange(DateTimeOffset.FromUnixTimeMilliseconds(Live("k\u00e9y")!.ExpiresAt).Year, 2121, 2200);
         Assert.Equal(-65, Assert.Single(Live("counter")!.Applied).Number);
-        Assert.Equal(level > 1, Live("counter")!.Level > 1);
+        Assert.Equal(level > 1, Live("counter")!.Applied.LatestTime != 0);
         Assert.Equal((null, null), (Live("cleared"), Live("deleted")));
         if (format == "sqlite-2") Assert.Equal("kept", Text("_/mine"));
         if (level >= 3) Assert.Equal((null, "second", "2"), (

@@ -88,10 +88,10 @@ public sealed class ShareTests
     [MemberData(nameof(Scenarios))]
     public void A_scenario_ends_as_the_rules_say(string name) => Assert.Null(Shells.ShareScenarios.CheckTheme(1, name));
 
-    [Theory, InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.Upgrade)]
+    [Theory, InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.OfApplications)]
     public void No_order_of_steps_loses_a_key_that_began_under_a_share_term(string? theme) => Walk(theme, 30, 30);
 
-    [Theory, Tier(2), InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.Upgrade)]
+    [Theory, Tier(2), InlineData(null), InlineData(ShareWalk.NewKeys), InlineData(ShareWalk.OfApplications)]
     public void No_rare_order_of_steps_loses_such_a_key(string? theme) => Walk(theme, 1000, 100_000);
 
     private static void Walk(string? theme, int usually, int inLongRuns)

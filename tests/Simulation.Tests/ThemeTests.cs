@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation;
 
@@ -24,7 +23,7 @@ public sealed class ThemeTests
     [InlineData("missed", 2, 20), InlineData("backward", 2, 20), InlineData("damaged", 10, 500)]
     [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
     [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("pages", 5, 600)]
-    [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000), InlineData("unfinished-upgrade", 8, 200)]
+    [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000)]
     [InlineData("full-watches", 4, 300)]
     public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
         Search.OfHosts().Run(theme, usually, inLongRuns);

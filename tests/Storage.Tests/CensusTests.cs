@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -18,7 +17,6 @@ public sealed class CensusTests : IDisposable
         for (var start = 0; start < 4; start++)
         {
             using var store = Open();
-            store.Commit(new() { Level = FeatureLevel.Censuses });
             for (var commit = 0; commit < 60; commit++)
             {
                 Change(store);
@@ -33,6 +31,7 @@ public sealed class CensusTests : IDisposable
     [Fact]
     public async Task A_store_that_had_rows_before_level_5_finds_its_census_while_it_changes_and_keeps_it()
     {
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, StoreOptions.Default, DiskLevels.Censuses - 1);
         using (var old = Open())
         {
             old.PutAll(Samples.Keys(2500), 1, "x");
@@ -41,7 +40,7 @@ public sealed class CensusTests : IDisposable
         }
         using (var store = Open())
         {
-            store.Commit(new() { Level = FeatureLevel.Censuses });
+            store.Commit(new() { Level = DiskLevels.Censuses });
             Assert.Null(store.TryGetAllHeads());
             await Poll.UntilAsync("the census is whole", () =>
             {

@@ -1,6 +1,5 @@
 using Microsoft.Data.Sqlite;
 using OrleansKv.Consensus;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -85,7 +84,7 @@ public sealed class ConversionTests : IDisposable
     {
         using var other = new TempFolder();
         RocksStore.Open(other.Path, Samples.A).Dispose();
-        foreach (var name in OldFiles) File.Copy(_folder[name], other[name]);
+        foreach (var name in OldFiles) File.Copy(_folder[name], other[name], overwrite: true);
         if (!isReadable) File.WriteAllText(other["store.db"], "garbage");
         var refused = Assert.Throws<StoreException>(() => RocksStore.Open(other.Path, Samples.A));
         Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
@@ -184,7 +183,7 @@ public sealed class ConversionTests : IDisposable
     public void A_store_that_was_never_converted_gets_its_barrier_when_its_level_is_raised()
     {
         foreach (var name in OldFiles) File.Delete(_folder[name]);
-        RocksStore.Open(_folder.Path, Samples.A).Dispose();
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, StoreOptions.Default, FeatureLevel.First);
         using (var store = RocksStore.Open(_folder.Path, Samples.A))
         {
             Assert.False(File.Exists(_folder["store.db"]));

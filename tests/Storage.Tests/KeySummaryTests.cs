@@ -73,10 +73,11 @@ public sealed class KeySummaryTests : IDisposable
 
     /// <summary>Release 0.4 must refuse such a row by its version: otherwise it reports damage.</summary>
     [Theory]
-    [InlineData(FeatureLevel.StoredTotals - 1, false)]
-    [InlineData(FeatureLevel.StoredTotals, true)]
+    [InlineData(DiskLevels.Totals - 1, false)]
+    [InlineData(DiskLevels.Totals, true)]
     public void Totals_are_stored_only_once_no_older_release_can_come_back(int level, bool areStored)
     {
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, StoreOptions.Default, FeatureLevel.First);
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         store.Commit(new() { Level = level });
         Assert.Equal(areStored, MetaRow.Load(store.Database).State.Totals is not null);
@@ -92,10 +93,5 @@ public sealed class KeySummaryTests : IDisposable
         for (var i = 0; i < count; i++) store.Put(Large(key(i)), Samples.Accepted(1, Megabyte));
     }
 
-    private static RocksStore Open(TempFolder folder)
-    {
-        var store = RocksStore.Open(folder.Path, Samples.A, Options);
-        store.Commit(new() { Level = FeatureLevel.StoredTotals });
-        return store;
-    }
+    private static RocksStore Open(TempFolder folder) => RocksStore.Open(folder.Path, Samples.A, Options);
 }

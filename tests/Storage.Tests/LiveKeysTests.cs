@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Storage;
 using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
@@ -14,6 +13,7 @@ public sealed class LiveKeysTests : IDisposable
     [Fact]
     public void The_keys_of_applications_are_counted_apart_also_after_a_start()
     {
+        CreateWithoutTotals();
         var keys = Samples.Keys(4).Select(key => Applications.Stored("shop", key)).ToArray();
         using (var store = Open())
         {
@@ -49,6 +49,7 @@ public sealed class LiveKeysTests : IDisposable
     [Fact]
     public async Task After_a_start_the_rows_are_counted_while_they_change()
     {
+        CreateWithoutTotals();
         using (var store = Open())
         {
             for (var i = 0; i < 3000; i += 500) store.PutAll(Samples.Keys(3000).Skip(i).Take(500), 1, "x");
@@ -76,6 +77,7 @@ public sealed class LiveKeysTests : IDisposable
     [Fact]
     public void The_highest_revision_covers_tombstones_applications_and_the_floor_but_not_the_stores_own_keys()
     {
+        CreateWithoutTotals();
         using (var store = Open())
         {
             store.Put(Samples.Key(0), Samples.Accepted(5, (string?)null));
@@ -101,9 +103,9 @@ public sealed class LiveKeysTests : IDisposable
     public void A_start_after_a_stop_knows_what_reading_all_rows_would_show_and_ignores_any_other_summary()
     {
         var (file, keys) = (_folder[KeySummary.FileName], Samples.Keys(KeySummary.MinRows).ToArray());
+        CreateWithoutTotals();
         using (var store = OpenLarge())
         {
-            store.Commit(new() { Level = FeatureLevel.StoredTotals - 1 });
             store.PutAll(keys, 1, "x");
             // It is too long to be stored with its key, like a value.
             store.Put(Key.From(new('t', 200)), Samples.Accepted(9, (string?)null));
@@ -145,6 +147,10 @@ public sealed class LiveKeysTests : IDisposable
         using var store = folder.Open(Samples.A);
         Assert.Equal((KeySummary.MinRows, 1, 8), (store.Keys, store.ApplicationKeys, store.HighestRevision));
     }
+
+    /// <summary>The store of an older release, whose rows are counted after each start.</summary>
+    private void CreateWithoutTotals() =>
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, StoreOptions.Default, DiskLevels.Totals - 1);
 
     private RocksStore Open() => RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
 }

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -14,6 +13,7 @@ public sealed class SealTests
         var (high, seal) = (Samples.PromisedOnly(90), new Ballot(7, Samples.A, 1, 0).Seal());
         try
         {
+            StoreOpening.CreateEmpty(folder.FullName, Samples.A, StoreOptions.Default, DiskLevels.Totals - 1);
             using (var first = RocksStore.Open(folder.FullName, Samples.A))
                 first.Commit(new()
                 {

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -71,6 +70,7 @@ public sealed class SweepTests : IDisposable
     [Fact]
     public void A_store_is_not_swept_before_all_its_rows_are_known()
     {
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, StoreOptions.Default, DiskLevels.Totals - 1);
         using (var first = RocksStore.Open(_folder.Path, Samples.A)) first.PutAll(Samples.Keys(Rows), 70, "v");
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         var clear = new StoreBatch { State = store.State with { Epoch = 2 } };

@@ -14,9 +14,6 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     private static readonly TimeSpan PortTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Beside a node that is down or runs release 0.2, the first feature level does not end.</summary>
-    private static readonly TimeSpan FeatureWait = TimeSpan.FromSeconds(10);
-
     private readonly NodeClient _nodes = new(time, home.Access);
     private ClusterFile _file = file;
 
@@ -108,7 +105,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
         {
             if (Pid(node.Node) is null)
                 return new(false, NodeLog.WhyItEnded(Home.LogPath(node.Node), node.Node, node.LogFrom));
-            if (await _nodes.IsReadyAsync(Server(node.Node), cancellation)) break;
+            if (await _nodes.IsReadyAsync(Server(node.Node), cancellation)) return null;
             var answer = await _nodes.AnswerAsync(Server(node.Node), cancellation);
             if (answer.Silence is { Conversion: { } conversion, Percent: var percent })
             {
@@ -122,23 +119,10 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
             if (time.GetElapsedTime(start) > maxWait) return new(true, Reason(status));
             // It will not change without the operator.
             if (status?.IsOutside() == true) return new(true, Reason(status)) { IsOutside = true };
-            if (status?.ProblemCode == ProblemCodes.NoVote) return new(true, Reason(status));
+            if (status is { Ready: false, ProblemCode: ProblemCodes.NoVote or ProblemCodes.OlderNodes })
+                return new(true, Reason(status));
             await Task.Delay(PollInterval, time, cancellation);
         }
-        await WaitForFeaturesAsync(node.Node, cancellation);
-        return null;
-    }
-
-    /// <summary>
-    /// A new cluster leaves the first feature level within a second, but only while all nodes are up. If the next
-    /// command stopped one of them sooner, there would be no transactions until it returned.
-    /// </summary>
-    private async Task WaitForFeaturesAsync(string node, CancellationToken cancellation)
-    {
-        var start = time.GetTimestamp();
-        while (time.GetElapsedTime(start) < FeatureWait
-            && await _nodes.StatusAsync(Server(node), cancellation) is { FeatureLevel: 1 })
-            await Task.Delay(PollInterval, time, cancellation);
     }
 
     /// <summary>Asks the node to stop; after <see cref="StopTimeout"/> it is killed.</summary>

@@ -6,6 +6,9 @@ namespace OrleansKv.Cli.Local;
 /// <summary>'restart': all nodes at the same time, or one after another while the others serve.</summary>
 internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
 {
+    /// <summary>The lowest feature level at which the nodes of this release serve beside those of another.</summary>
+    private const int SharedLevel = 5;
+
     /// <summary>What was stopped is started again, also when a pipe behind the command, as | head, has ended.</summary>
     private readonly Terminal _steady = terminal with { Out = new DeferredErrorWriter(terminal.Out) };
 
@@ -56,6 +59,12 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         foreach (var node in nodes)
             if (await cluster.CatchingUp.WaitAsync(node, cancellation) is { } problem)
                 throw new CliException(ExitCode.NotReady, $"{problem}. No node was restarted.");
+        if (nodes.Count > 1 && await cluster.ReportAsync(nodes[0], cancellation) is
+            { Status.FeatureLevel: null or < SharedLevel })
+            throw new CliException(
+                ExitCode.NotReady,
+                "Some nodes run a release before 0.6, which cannot serve beside this one. No node was restarted: "
+                + "upgrade all nodes at the same time with 'kv restart', or roll through 0.6 first.");
     }
 
     /// <exception cref="CliException">The node did not come back: no other one may be stopped.</exception>

@@ -85,17 +85,16 @@ public static class LockCodec
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
 
-    /// <returns>The value of a slot; null if the writes do not fit into one at this feature level.</returns>
-    public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes, int level = FeatureLevel.Latest)
+    /// <returns>The value of a slot; null if the writes do not fit into one.</returns>
+    public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes)
     {
         if (writes.Sum(write => (long)(write.Value.Value?.Bytes.Length ?? 0)) > Limits.TransactionBytes) return null;
-        var limit = level >= FeatureLevel.LargeTransactions ? Limits.RecordBytes : Limits.ValueBytes;
         var to = new ByteWriter();
         foreach (var (key, write) in writes)
         {
             EntryCodec.Write(to, key);
             Write(to, write);
-            if (to.Length > limit) return null;
+            if (to.Length > Limits.RecordBytes) return null;
         }
         return Value.OfRecord(to.WrittenMemory);
     }

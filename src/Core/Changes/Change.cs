@@ -102,7 +102,7 @@ public sealed partial record Change
     /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
     internal ReadOnlyMemory<byte> SavedHistory { get; init; }
 
-    /// <summary>Whether it can be forwarded only to a program that knows histories.</summary>
+    /// <summary>Whether it drops or restores a history.</summary>
     internal bool ConcernsHistory => DropsHistory != HistoryCut.None || IsRestore || !SavedHistory.IsEmpty;
 
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
@@ -113,9 +113,6 @@ public sealed partial record Change
 
     internal OperationInfo Operation => OperationTable.Find(Kind, Value is not null)
         ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
-
-    /// <summary>The feature level from which nodes carry it out: a condition with a tag belongs to level 2.</summary>
-    internal int Level => Math.Max(Operation.Level, Condition.IsBound ? 4 : Condition.Tag is null ? 1 : 2);
 
     /// <summary>Whether it depends on the bytes of the current value, or keeps them (rule R19).</summary>
     internal bool BuildsOnValue => Kind != ChangeKind.Write || Condition.Tag is not null;

@@ -49,7 +49,6 @@ internal static class OperationTable
         new("getdel", ChangeKind.GetAndDelete, Takes.Nothing, Returns.Value)
         {
             Help = "delete a key and show the value that it had",
-            Level = 2,
             NeedsKey = true,
             Deletes = true,
         };
@@ -59,7 +58,6 @@ internal static class OperationTable
         {
             Help = "add to the end of a value and show its new length",
             NumberName = "length",
-            Level = 2,
             Grows = true,
         };
 
@@ -98,9 +96,6 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
 
     /// <summary>The name of the JSON member that holds the number it returns.</summary>
     public string NumberName { get; init; } = "value";
-
-    /// <summary>The feature level from which nodes carry it out (rule R59).</summary>
-    public int Level { get; init; } = 1;
 
     /// <summary>It changes only a key that exists: without a condition, an absent key is "no such key".</summary>
     public bool NeedsKey { get; init; }

@@ -72,7 +72,9 @@ public sealed class KeyEditor(StoreEngine engine)
 
         public async Task RunAsync(List<Edit> edits)
         {
-            var (together, mayLock, hasLost) = (EngineLimits.EditsTogether, engine.HasTransactions, IsContended);
+            var together = EngineLimits.EditsTogether;
+            var mayLock = true;
+            var hasLost = IsContended;
             while ((_attempt = [.. edits.Where(IsWaiting).Take(together)]) is [{ Caller: var caller }, ..])
             {
                 if (_attempt.Count > 1 && engine.MayKeepHistory(caller, key))
@@ -87,7 +89,7 @@ public sealed class KeyEditor(StoreEngine engine)
                     if (!hasLost) edits.AddRange(takeWaiting());
                     hasLost = true;
                 }
-                // A full disk takes a delete but no lock, and nodes of 0.4 take no record with the longest value.
+                // A full disk takes a delete but no lock, and a transaction has limits of its own.
                 else if (locks && ended.Value is WriteResult.InsufficientStorage or WriteResult.TooLong)
                     mayLock = false;
                 // Only those that do not fit may fail.

@@ -131,7 +131,6 @@ public static class Transactions
         /// <summary>A returned value stays only with its own key, so that it is erased with that key.</summary>
         private TransactionDecision WithReceipts(List<KeyUpdate> updates, TransactionOutcome outcome)
         {
-            if (!engine.Store.JoinsReceipts) return new(updates, TransactionReceipt.Write(outcome, _ => true));
             var returning = (outcome.Succeeded ? request.Then : request.Else).Index()
                 .Where(step => outcome.Results[step.Index].Written is WriteResult.Committed { Value: not null })
                 .ToLookup(step => _indexes[step.Item.Key], step => step.Index);

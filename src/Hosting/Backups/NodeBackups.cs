@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
@@ -88,7 +87,7 @@ internal sealed class NodeBackups
             : 0;
         Volatile.Write(ref _stored, stored);
         var unsaved = Volatile.Read(ref _unsaved);
-        if (unsaved == 0 || _replica.Cluster.Node.Level < FeatureLevel.BackupTimes) return;
+        if (unsaved == 0) return;
         // A time in the future came from a wrong clock, and is replaced.
         if (stored >= unsaved && (stored == unsaved || stored <= _time.GetUtcNow().ToUnixTimeMilliseconds()))
         {

@@ -112,13 +112,8 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
 
         public PipeReader Input { get; }
 
-        public int Level => _response.Headers.TryGetValues(PeerServer.LevelHeader, out var levels)
-            ? PeerServer.LevelIn(levels.First())
-            : FeatureLevel.First;
-
-        public bool TakesTraces => _response.Headers.Contains(PeerServer.TracesHeader);
-
-        public bool TakesShareTerms => _response.Headers.Contains(PeerServer.ShareTermsHeader);
+        public PeerProgram Program => PeerServer.ProgramIn(
+            name => _response.Headers.TryGetValues(name, out var values) ? values.First() : null);
 
         public async ValueTask DisposeAsync()
         {

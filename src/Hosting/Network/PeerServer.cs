@@ -32,17 +32,14 @@ internal sealed class PeerServer : IPeerServer
     /// <summary>The protocol of an upgraded connection.</summary>
     public const string Protocol = "orleanskv-frames";
 
-    /// <summary>Present in the answer that opens a stream: requests on it may belong to a trace.</summary>
-    public const string TracesHeader = "OrleansKv-Traces";
-
     /// <summary>
     /// In the request that opens a stream and in its answer: the highest feature level that the program knows (rule
     /// R59).
     /// </summary>
     public const string LevelHeader = "OrleansKv-Feature-Level";
 
-    /// <summary>Present in the answer that opens a stream: this node promises share terms.</summary>
-    public const string ShareTermsHeader = "OrleansKv-Share-Terms";
+    /// <summary>In the answer that opens a stream: the lowest level at which the program votes (rule R146).</summary>
+    private const string OldestLevelHeader = "OrleansKv-Oldest-Level";
 
     /// <summary>The most bytes of a hello, which usually has a few hundred.</summary>
     private const int LongestHello = 4096;
@@ -110,11 +107,16 @@ internal sealed class PeerServer : IPeerServer
         _app.MapGet(StreamPath, StreamAsync);
     }
 
-    /// <returns>The level in a header; the first one if there is none.</returns>
-    public static int LevelIn(string? header) =>
-        int.TryParse(header, NumberStyles.None, CultureInfo.InvariantCulture, out var level)
-            ? level
-            : FeatureLevel.First;
+    /// <param name="header">Returns the value of a header; null if it is missing.</param>
+    public static PeerProgram ProgramIn(Func<string, string?> header)
+    {
+        return new(LevelIn(OldestLevelHeader), LevelIn(LevelHeader));
+
+        int LevelIn(string name) =>
+            int.TryParse(header(name), NumberStyles.None, CultureInfo.InvariantCulture, out var level)
+                ? level
+                : FeatureLevel.First;
+    }
 
     public async Task StartAsync()
     {
@@ -213,16 +215,17 @@ internal sealed class PeerServer : IPeerServer
             context.Response.Headers.Upgrade = Protocol;
             return;
         }
-        if (LevelIn(context.Request.Headers[LevelHeader]) is var known && known < _self.Level)
+        if (!ProgramIn(name => context.Request.Headers[name]).Suits(_self.Level))
         {
-            Refused(context, Hello.OlderProgram("It", known, _self.Level));
-            context.Response.StatusCode = StatusCodes.Status409Conflict;
+            context.Response.StatusCode = StatusCodes.Status409Conflict; // the link to that peer logs it
             return;
         }
         context.Response.Headers.Upgrade = Protocol;
         context.Response.Headers[LevelHeader] = $"{FeatureLevel.Latest}";
-        context.Response.Headers[TracesHeader] = "1";
-        context.Response.Headers[ShareTermsHeader] = "1";
+        context.Response.Headers[OldestLevelHeader] = $"{FeatureLevel.Oldest}";
+        // Without these, release 0.6 would send no traces and prepare no share.
+        context.Response.Headers["OrleansKv-Traces"] = "1";
+        context.Response.Headers["OrleansKv-Share-Terms"] = "1";
         await using var stream = await upgrade.UpgradeAsync();
         var session = new PeerSession(_self, identity, _log, _streams.Replies, Sender(context));
         _streams.Add(session, context.Abort);

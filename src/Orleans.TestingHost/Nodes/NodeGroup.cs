@@ -133,7 +133,6 @@ internal sealed class NodeGroup : IAsyncDisposable
         }
         if (!hasMajority) return null;
         if (!host.IsReady) return $"{node.Id} to be ready ({host.Status.Problem})";
-        if (host.Cluster.Node.Level != FeatureLevel.Latest) return $"{node.Id} to enter the latest feature level";
         return (connected - host.Owners.Eligible).IsEmpty ? null : $"{node.Id} to give keys to {connected}";
     }
 }

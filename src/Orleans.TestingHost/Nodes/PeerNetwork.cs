@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -59,11 +58,7 @@ internal sealed class PeerNetwork
     {
         public PipeReader Input => this;
 
-        public int Level => real.Level;
-
-        public bool TakesTraces => real.TakesTraces;
-
-        public bool TakesShareTerms => real.TakesShareTerms;
+        public PeerProgram Program => real.Program;
 
         public override async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken)
         {

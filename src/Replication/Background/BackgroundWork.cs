@@ -21,7 +21,6 @@ internal sealed class BackgroundWork
     private readonly WatchHub _watches;
     private readonly CommitMonitor _commits;
     private readonly SharePreparer _sharePreparer;
-    private readonly LevelRaiser _levels;
     private readonly Expirer _expirer;
     private readonly Eraser _eraser;
     private readonly SlotPool _slots;
@@ -40,7 +39,7 @@ internal sealed class BackgroundWork
         CatchUp = catchUp;
         _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
-        _levels = new(links, replica, cluster, voters, log);
+        Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);
         _slots = operations.Transactions.Slots;
         _expirer = new(replica, operations.Quorum, cluster, log);
@@ -61,6 +60,8 @@ internal sealed class BackgroundWork
 
     /// <summary>Null if the disk is not scrubbed.</summary>
     public Scrubber? Scrubber { get; }
+
+    public LevelRaiser Levels { get; }
 
     public Verifier Verifier { get; }
 
@@ -87,7 +88,7 @@ internal sealed class BackgroundWork
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
     public Task RunAsync(Func<bool> hasMajority) => Task.WhenAll(
         _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
-        Driver.RunAsync(_stop), _watches.RunAsync(_stop), _levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
+        Driver.RunAsync(_stop), _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
         TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));

@@ -44,8 +44,7 @@ internal sealed class CatchUpService(
         {
             if (_isFilled || voters.Voting is not { } configuration) return false;
             var quorum = cluster.Replicas.Quorum;
-            var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone
-                && (configuration.IsJoint || cluster.Node.Level >= FeatureLevel.Handovers);
+            var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone;
             var voting = cluster.Replicas.Where(link => link.IsVoting) & quorum.Old.Counted;
             if (!isNew || (quorum.Old.HasMajority(voting) && IsUpToDateWith(voting))) _isFilled = true;
             return !_isFilled;
@@ -141,7 +140,7 @@ internal sealed class CatchUpService(
     /// The founders of a cluster have followed each other from their first changes. A voter with a full disk skips
     /// values to get at the deletions, which it finds among the changes.
     /// </summary>
-    private bool BeginsSorted(PeerLink peer) => peer.Level >= FeatureLevel.SortedCopies
+    private bool BeginsSorted(PeerLink peer) => peer.IsConnected
         && voters.Configuration is { } known
         && (known.Find(cluster.Self)?.Joined > 1 || known.Find(peer.Node)?.Joined > 1)
         && (IsFilling || replica.Store.Room < DiskRoom.Full);

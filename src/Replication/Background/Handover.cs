@@ -41,9 +41,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         if ((_seal ??= await SurveyAsync()) is not { } seal)
             return $"no majority of {joint.Current} has counted its rows and answered";
         var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
-        return await (_disputed is null && cluster.Node.Level >= FeatureLevel.SortedCopies
-            ? CompareAsync(request)
-            : ProveEachAsync(request));
+        return await (_disputed is null ? CompareAsync(request) : ProveEachAsync(request));
     }
 
     private async Task<string?> CompareAsync(Request.Seal seal)
@@ -51,7 +49,7 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var request = new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows, seal)
         {
             ConfigurationEpoch = joint.ConfigurationEpoch,
-            MayCoverAll = _after is null && cluster.Node.Level >= FeatureLevel.Censuses && _triesOfAll-- > 0,
+            MayCoverAll = _after is null && _triesOfAll-- > 0,
         };
         var answers =
             await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);

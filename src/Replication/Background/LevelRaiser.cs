@@ -4,45 +4,99 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Raises the feature level of this node once every voter runs a program that knows the next one (rule R59). Each node
-/// decides for itself: the level only grows, so two nodes cannot disagree for long, and an entry of the higher level
-/// raises that of the replica that stores it.
+/// Raises the feature level of this node's disk (rules R59 and R146), and reports the voters whose releases are in the
+/// way. Each node decides for itself.
 /// </summary>
-internal sealed class LevelRaiser(
-    PeerLinks links, Replica replica, ClusterContext cluster, Voters voters, ILogger log)
+internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voters voters, ILogger log)
 {
-    /// <summary>Milliseconds between two checks of whether the level can be raised.</summary>
-    private const int Pause = 1000;
+    /// <summary>Milliseconds before a wait is logged: the nodes of a stopped upgrade start one after another.</summary>
+    private const int QuietTime = 3000;
 
-    public async Task RunAsync(CancellationToken cancellation)
+    /// <summary>Why the releases of the voters keep this node from serving; null if they do not.</summary>
+    public (string Code, string Text)? Obstacle
     {
-        while (!cancellation.IsCancellationRequested && replica.Store.Level < FeatureLevel.Latest)
+        get
         {
-            await cluster.Clock.PauseAsync(Pause, cancellation);
-            if (!cancellation.IsCancellationRequested && Next > replica.Store.Level) await RaiseAsync(Next);
+            if (voters.Known?.ToQuorum() is not { } quorum) return null;
+            var older = Older;
+            if (voters.HasThreeReleases || (!older.IsEmpty && !quorum.IsMet(quorum.Members - older)))
+                return (ProblemCodes.OlderNodes,
+                    $"{cluster.Self} cannot serve beside the release before 0.6 on {older}: upgrade all nodes now"
+                    + (voters.Level < FeatureLevel.Oldest
+                        ? $", or roll through 0.6 first; the old release can still use the data of {cluster.Self}"
+                        : ""));
+            return voters.AwaitsUpgrade
+                ? (ProblemCodes.NoMajority,
+                    $"{cluster.Self} has the data of an older release, and serves once a majority of {quorum.Members}"
+                    + " runs 0.7 or later: upgrade and start the other nodes")
+                : null;
         }
     }
 
-    /// <summary>
-    /// A voter that is down may come back with an older program, so it is waited for. A change of the voters raises the
-    /// level by itself, unless an older program has begun it.
-    /// </summary>
-    private int Next => voters.Voting is { IsJoint: false } stable ? stable.Voters.Min(LevelOf) : 0;
+    /// <summary>A warning for the status of a node that serves; null if no voter is too old.</summary>
+    public string? Problem => Older is { IsEmpty: false } older
+        ? $"the release before 0.6 on {older} cannot take part in the cluster: upgrade {older}"
+        : null;
 
-    private int LevelOf(Voter voter) => voter.Node == cluster.Self ? FeatureLevel.Latest
-        : links.Find(voter.Node) is { IsVoting: true } link ? link.Level
-        : 0;
+    private NodeSet Older => voters.Releases.Older & cluster.Replicas.Quorum.Members;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        var quietUntil = cluster.Clock.Now + QuietTime;
+        string? reported = null;
+        while (!cancellation.IsCancellationRequested)
+        {
+            var next = await NextAsync();
+            if (next > voters.Level) await RaiseAsync(next);
+            if (voters.Level == FeatureLevel.Latest) return;
+            if (cluster.Clock.Now >= quietUntil && voters.NoVoteReason is null
+                && Obstacle is (_, var text) && text != reported)
+            {
+                Log.AwaitsUpgrade(log, text);
+                reported = text;
+            }
+            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+        }
+    }
+
+    /// <returns>The highest level that the disk may enter now; 0: none.</returns>
+    private async Task<int> NextAsync()
+    {
+        if (!voters.MayVote || voters.HasThreeReleases || voters.Known?.ToQuorum() is not { } quorum) return 0;
+        var knownToAll = quorum.Members.ToArray().Min(LevelKnownTo);
+        if (knownToAll > 0) return Math.Min(knownToAll, FeatureLevel.Latest);
+        return voters.AwaitsUpgrade && (await SurveyAsync(quorum)).Permits(quorum) ? FeatureLevel.Oldest : 0;
+    }
+
+    /// <returns>0 unless the node answers with its registered disk: it may come back with any release.</returns>
+    private int LevelKnownTo(NodeId node)
+    {
+        if (node == cluster.Self) return voters.NoVoteReason is null ? FeatureLevel.Latest : 0;
+        return links.Find(node) is { IsAnswering: true } link ? link.Connection.Level : 0;
+    }
+
+    private async Task<UpgradeSurvey> SurveyAsync(Quorum quorum)
+    {
+        var upgraded = default(NodeSet);
+        foreach (var link in links.All.Where(link => link.IsAnswering && voters.Releases.Previous.Contains(link.Node)))
+            if (await link.AskDiskLevelAsync(quorum.ConfigurationEpoch) >= FeatureLevel.Oldest)
+                upgraded = upgraded.With(link.Node);
+        var (self, all) = (cluster.Self, quorum.Members);
+        return new(
+            upgraded | voters.Releases.Current.Where(node => LevelKnownTo(node) > 0),
+            Absent: all.Where(node => node != self && links.Find(node) is not { Connection.HasGreeted: true }),
+            WithoutDisk: all.Where(node => node == self ? voters.NoVoteReason is not null : voters.IsRefused(node)));
+    }
 
     private async Task RaiseAsync(int level)
     {
         try
         {
-            await replica.AmendAsync(batch => batch.Level = Math.Max(batch.Level, level));
+            await voters.EnterAsync(level);
             Log.LevelRaised(log, cluster.Self, level);
         }
         catch (IOException)

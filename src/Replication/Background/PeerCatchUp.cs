@@ -259,9 +259,9 @@ internal sealed class PeerCatchUp(
         if (changes.Count > 0) cluster.Terms.Observe(changes.Max(changed => changed.Accepted));
         await WaitAsync(pace.After(changes.Count, 0, 0, _speed), cancellation);
         var newer = changes.Where(IsNewer).Select(changed => changed.Key);
-        if (link.TakesHandovers) newer = await FetchTogetherAsync([.. newer], cancellation);
-        if (newer is null) return false;
-        foreach (var chunk in newer.Chunk(Parallel))
+        var refused = await FetchTogetherAsync([.. newer], cancellation);
+        if (refused is null) return false;
+        foreach (var chunk in refused.Chunk(Parallel))
         {
             var fetched = await Task.WhenAll(chunk.Select(key => FetchAsync(key))).WaitAsync(cancellation);
             await PaceAsync(chunk.Length, cancellation);

@@ -1,7 +1,5 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
@@ -98,7 +96,7 @@ internal sealed class ReplicaComparison(
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
-        string[] prefixes = cluster.Node.Level < FeatureLevel.Applications ? [""] : ["", Applications.Prefix];
+        string[] prefixes = ["", Applications.Prefix];
         foreach (var link in cluster.Replicas.Links)
             foreach (var prefix in prefixes)
                 await AddKeysAsync(keys, link, prefix, after, end, cancellation);

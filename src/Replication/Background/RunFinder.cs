@@ -43,7 +43,7 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     /// <returns>False if there was no hint.</returns>
     internal async Task<bool> RunOnceAsync(CancellationToken cancellation)
     {
-        if (!cluster.Node.HasVote || !cluster.Replicas.ReachesMajority || _scan.NeedsOlderProgram) return false;
+        if (!cluster.Node.HasVote || !cluster.Replicas.ReachesMajority) return false;
         var hints = replica.Runs.TakeHints();
         foreach (var hint in hints.Where(hint => !replica.Runs.Contains(hint)))
         {

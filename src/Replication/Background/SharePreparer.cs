@@ -36,16 +36,11 @@ internal sealed class SharePreparer(
         }
     }
 
-    private ShareScope Scope => Enum.GetValues<ShareScope>().Last(scope => (int)scope <= cluster.Node.Level);
-
-    private bool IsPrepared =>
-        cluster.Share is { } share && share.IsValid(cluster.Terms) && share.Request.Scope == Scope;
+    private bool IsPrepared => cluster.Share is { } share && share.IsValid(cluster.Terms);
 
     private bool IsPossible =>
         cluster.Replicas.Quorum.IsMet(
-            NodeSet.Of(peers.All.Where(CanPromise).Select(link => link.Node)).With(cluster.Self));
-
-    private bool CanPromise(PeerLink link) => link.IsVoting && link.TakesShareTerms && link.Level >= (int)Scope;
+            NodeSet.Of(peers.All.Where(link => link.IsVoting).Select(link => link.Node)).With(cluster.Self));
 
     /// <summary>
     /// A refused accept may be about its key alone. The request itself is refused only by a floor, a seal or a share
@@ -53,7 +48,7 @@ internal sealed class SharePreparer(
     /// </summary>
     private async Task<bool> IsOutrankedAsync(ShareTerm share)
     {
-        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(CanPromise)];
+        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(link => link.IsVoting)];
         var replies = await Task.WhenAll(links.Select(link => AskAsync(link, share.Request)));
         if (replies.OfType<Reply.Rejected>().Any(one => one.Promised.Outranks(share.Request.Ballot))) return true;
         share.IsDoubted = false;
@@ -78,11 +73,10 @@ internal sealed class SharePreparer(
     private Request.PrepareShare NextRequest(NodeSet voters)
     {
         var state = store.State;
-        if (_unfinished is { } last && (last.Epoch, last.Voters, last.Scope) == (state.Epoch, voters, Scope))
-            return last;
+        if (_unfinished is { } last && last.Epoch == state.Epoch && last.Voters == voters) return last;
         cluster.Terms.Observe(Ballot.Max(state.Floor.Ballot, state.Shares.Highest));
         cluster.Terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);
-        return new(state.Epoch, cluster.Terms.NewTerm(), voters) { Scope = Scope };
+        return new(state.Epoch, cluster.Terms.NewTerm(), voters);
     }
 
     /// <summary>
@@ -93,7 +87,7 @@ internal sealed class SharePreparer(
     private async Task<long?> SettleAsync(
         PeerLink link, Request.PrepareShare request, CancellationToken cancellation)
     {
-        if (!CanPromise(link) || catchUp.For(link.Node) is not { } copy) return null;
+        if (!link.IsVoting || catchUp.For(link.Node) is not { } copy) return null;
         if (!await PromisesAsync(link, request)) return null;
         var asked = copy.AskForCopy();
         for (var pauses = 0; !copy.HasCopied(asked); pauses++)

@@ -46,14 +46,11 @@ internal sealed class SortedCopy(
         {
             var (step, request) = (pace.Begin(), new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows)
             {
-                MayCoverAll = _after is null && cluster.Node.Level >= FeatureLevel.Censuses && _triesOfAll-- > 0,
+                MayCoverAll = _after is null && _triesOfAll-- > 0,
             });
             var asking = AskAsync(request);
             var own = HandoverScan.Heads(replica.Store, request).Of;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Heads theirs) return null;
-            // At a lower level a new disk would store no totals, and count its rows after a crash (rule R59).
-            if (theirs.Level > replica.Store.Level)
-                await replica.AmendAsync(batch => batch.Level = Math.Max(batch.Level, theirs.Level));
             if (request.MayCoverAll && theirs.Of != own) continue;
             if (_began is null && !theirs.IsSorted && !(theirs.Of == own && own.Last is null)) return 0;
             _began ??= theirs.LastChange;

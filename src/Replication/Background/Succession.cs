@@ -29,7 +29,7 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
     /// that program, and decide alone.
     /// </summary>
     public NodeSet Outdated(ClusterConfiguration current) => current.IsOfOlderProgram
-        ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.TakesHandovers != true)
+        ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.IsConnected != true)
         : default;
 
     /// <summary>Proposes a successor, and adopts the one that is chosen.</summary>

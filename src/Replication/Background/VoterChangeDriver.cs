@@ -98,8 +98,7 @@ internal sealed class VoterChangeDriver(
 
     private string? ProblemOf(ClusterConfiguration mine, NodeSet voting)
     {
-        var outdated = Succession.Outdated(mine)
-            | cluster.Replicas.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
+        var outdated = Succession.Outdated(mine);
         if (!outdated.IsEmpty) return $"an older program has begun it, so {outdated} must be up and upgraded";
         var quorum = mine.ToQuorum();
         if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";

@@ -58,28 +58,20 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var self = cluster.Self;
         if (voters.Known is not { } known) return new(default, false, $"{self} belongs to no cluster yet.", true);
         if (cluster.Node.IsOutside) return new(known.Target, false, $"{self} is no voter: ask one of {known.Target}.");
-        var voting = links.All.Where(link => link.IsVoting).ToArray();
-        if (voting.FirstOrDefault(link => link.TakesHandovers) is { } voter
+        if (links.All.FirstOrDefault(link => link.IsVoting) is { } voter
             && await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
-        var outdated = NodeSet.Of(voting.Where(link => link.Level is > 0 and < FeatureLevel.Handovers)
-            .Select(link => link.Node));
-        var problem =
-            outdated.IsEmpty ? $"{self} has no vote, and no voter answers." : Reconfiguration.Upgrade(outdated);
-        return new(known.Target, false, problem, MayPass: true);
+        return new(known.Target, false, $"{self} has no vote, and no voter answers.", MayPass: true);
     }
 
     /// <summary>The hellos of open streams may be days old, and cluster files have changed since.</summary>
     private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
     {
         var voting = cluster.Replicas.Where(link => link.IsVoting);
-        var outdated = cluster.Replicas.Where(link => link is PeerLink { Level: > 0 and < FeatureLevel.Handovers });
         var asked = change.Replace | (mine.IsJoint ? default : voting | (change.Add - mine.Current));
         var hellos = await Task.WhenAll(
             links.All.Where(link => asked.Contains(link.Node)).Select(link => link.Connection.GreetAsync()));
-        return new(
-            cluster.Self, voters.Listed, voting, outdated & voting,
-            hellos.OfType<Hello>().ToDictionary(hello => hello.Node));
+        return new(cluster.Self, voters.Listed, voting, hellos.OfType<Hello>().ToDictionary(hello => hello.Node));
     }
 
     /// <summary>
@@ -105,7 +97,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// <returns>Why it is not the successor, as far as this node knows; null if it is.</returns>
     private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next)
     {
-        if (succession.Outdated(mine) is { IsEmpty: false } outdated) return Reconfiguration.Upgrade(outdated);
+        if (succession.Outdated(mine) is { IsEmpty: false } outdated)
+            return $"An older program has begun this change, so {outdated} must be up and upgraded first.";
         var chosen = await succession.DecideAsync(mine, next) ?? voters.Known;
         if (next.Equals(chosen)) return null;
         return mine.Equals(chosen)

@@ -15,6 +15,6 @@ public interface INodeState
     /// </summary>
     bool IsSwitching { get; }
 
-    /// <summary>The feature level of the cluster, as this node knows it (rule R59).</summary>
-    int Level { get; }
+    /// <summary>Whether it neither votes nor serves until other nodes are upgraded (rule R146).</summary>
+    bool AwaitsUpgrade => false;
 }

@@ -6,10 +6,8 @@ namespace OrleansKv.Replication.Cluster;
 /// <summary>What a voter has just found out about the other nodes.</summary>
 /// <param name="Listed">The nodes of its cluster file.</param>
 /// <param name="Voting">The voters that it reaches, itself among them.</param>
-/// <param name="Outdated">The nodes whose programs do not know feature level 3.</param>
 /// <param name="Met">The hellos with which new disks and voters have answered.</param>
-internal sealed record Survey(
-    NodeId Self, NodeSet Listed, NodeSet Voting, NodeSet Outdated, IReadOnlyDictionary<NodeId, Hello> Met);
+internal sealed record Survey(NodeId Self, NodeSet Listed, NodeSet Voting, IReadOnlyDictionary<NodeId, Hello> Met);
 
 /// <summary>
 /// Whether a change of the voters can begin now, and the configuration that follows. It refuses what could not finish.
@@ -35,11 +33,6 @@ internal static class Reconfiguration
             ? (begun with { Refusal = absent, MayPass = true }, null)
             : (begun, next);
     }
-
-    /// <summary>Why older programs keep a change from beginning or ending.</summary>
-    public static string Upgrade(NodeSet outdated) =>
-        $"Finish the upgrade first: voters can be changed only once {outdated} {Verb(outdated, "runs", "run")} this"
-        + " version.";
 
     /// <summary>
     /// Two voters both hold everything that is chosen, and both have promised every term. So one of them can replace
@@ -107,7 +100,6 @@ internal static class Reconfiguration
 
     private static string? ProblemOfNodes(ClusterConfiguration next, Survey survey)
     {
-        if (!survey.Outdated.IsEmpty) return Upgrade(survey.Outdated);
         var (quorum, up) = (next.ToQuorum(), survey.Voting | next.NewDisks);
         if (!quorum.Old.HasMajority(survey.Voting))
             return $"{survey.Self} does not reach {quorum.Old.Counted - survey.Voting}: a change needs a majority of"
@@ -120,6 +112,4 @@ internal static class Reconfiguration
                 return $"{node} has no address for {missing} yet: give it the new list of nodes.";
         return null;
     }
-
-    private static string Verb(NodeSet nodes, string one, string many) => nodes.Count == 1 ? one : many;
 }

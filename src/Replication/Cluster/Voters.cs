@@ -34,6 +34,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private volatile ClusterConfiguration? _known;
     private volatile Counting? _counting;
     private volatile bool _isServing;
+    private volatile PeerReleases _releases;
+    private volatile int _level;
     private long _switchedAt;
     private Task _adopting = Task.CompletedTask;
 
@@ -45,6 +47,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
         (Seen, _refused, _nodes) = (new(replica), new(time), options.Nodes);
         _met = new(Seen);
+        _level = replica.Store.Level;
+        _releases = new(Current: NodeSet.Of(options.Node), default, default);
         var identity = replica.Store.Identity;
         _formation = new(options.Node, identity.DiskId, options.Names)
         {
@@ -67,7 +71,17 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <summary>
     /// Not before the other voters had a chance to say that this disk is an old one (rule R41).
     /// </summary>
-    public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver;
+    public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver && !AwaitsUpgrade;
+
+    public bool AwaitsUpgrade => _level < FeatureLevel.Oldest || HasThreeReleases;
+
+    public PeerReleases Releases => _releases;
+
+    /// <inheritdoc cref="PeerReleases.LetOlderDecide"/>
+    public bool HasThreeReleases => !_releases.Older.IsEmpty && _releases.LetOlderDecide(Quorum);
+
+    /// <summary>Whether the peers have had their say (rule R41), and the disk is a voter's or can become one.</summary>
+    public bool MayVote => _check.IsOver && _loss is null && (_notNamed is null || _replica.Store.Count == 0);
 
     /// <summary>What this node remembers of the disks of its peers.</summary>
     public SeenDisks Seen { get; }
@@ -79,7 +93,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public string? NoVoteReason => _loss ?? _notNamed;
 
-    /// <inheritdoc cref="Operations.ClusterContext.IsOutside"/>
+    /// <inheritdoc cref="INodeState.IsOutside"/>
     public bool IsOutside => NoVoteReason is not null && _known is { } known && known.Find(_options.Node) is null;
 
     public bool IsSwitching => Volatile.Read(ref _switchedAt) is not 0 and var at && !IsOutside
@@ -99,7 +113,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public FrameIdentity? Identity => _configuration is { } mine ? FrameIdentity.Of(mine) : null;
 
-    public int Level => _replica.Store.Level;
+    public int Level => _level;
 
     public bool IsServing => _isServing;
 
@@ -154,6 +168,14 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public void Serve() => _isServing = true;
 
+    /// <summary>Stores a higher feature level, and then uses it.</summary>
+    /// <exception cref="IOException">The store takes nothing at present.</exception>
+    public async Task EnterAsync(int level)
+    {
+        await _replica.AmendAsync(batch => batch.Level = level);
+        _level = level;
+    }
+
     /// <summary>Forms a cluster of one, which needs no hello.</summary>
     public void Start()
     {
@@ -165,6 +187,11 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public bool IsOfCluster(NodeId node) => _configuration?.Find(node) is not null;
 
     public NodeId? Saw(FrameStamp stamp) => Seen.Saw(stamp);
+
+    public void NoteProgram(NodeId peer, PeerProgram? program)
+    {
+        lock (_gate) _releases = _releases.With(peer, program);
+    }
 
     public Hello HelloTo(NodeId peer) => Hello with { Seen = Seen.Of(peer) };
 
@@ -392,9 +419,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
             {
                 batch.Progress.AddRange(RestoredDisks.Progress(_replica.Store, configuration));
                 (batch.Configuration, batch.Loss) = (configuration, loss ?? batch.Loss);
-                if (Level < FeatureLevel.Handovers
+                if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges
                     && (!isMember || configuration is { IsJoint: true, IsOfOlderProgram: false }))
-                    batch.Level = FeatureLevel.Handovers;
+                    batch.Level = DiskLevels.VoterChanges;
                 Seen.AddAllTo(batch);
             }).ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }

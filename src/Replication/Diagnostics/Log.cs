@@ -115,9 +115,11 @@ internal static partial class Log
     public static partial void NotVerified(ILogger log, NodeId node, string reason);
 
     [LoggerMessage(42, LogLevel.Information,
-        "{Node} uses feature level {Level} from now on, which the programs of all nodes know; older ones can no longer"
-        + " read its disk")]
+        "{Node} uses feature level {Level} from now on; releases that do not know it can no longer read its disk")]
     public static partial void LevelRaised(ILogger log, NodeId node, int level);
+
+    [LoggerMessage(43, LogLevel.Warning, "{Obstacle}")]
+    public static partial void AwaitsUpgrade(ILogger log, string obstacle);
 
     [LoggerMessage(50, LogLevel.Warning, "{Node} reports many retries: {Problem}. It has refused {Refused} so far")]
     public static partial void ManyRetries(ILogger log, NodeId node, string problem, long refused);

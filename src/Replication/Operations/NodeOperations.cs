@@ -12,7 +12,7 @@ internal sealed class NodeOperations
         Quorum = quorum;
         Forwarding = new(cluster, owners, quorum, links, new(replica));
         Forwarded = new(cluster, quorum);
-        Dispatches = new(cluster, owners, Forwarding, quorum);
+        Dispatches = new(cluster, owners, Forwarding);
         Reads = new(cluster, owners, quorum.Proposers, quorum, Forwarding);
         Transactions = new(cluster, replica, Forwarding, quorum, Dispatches);
         Lister = new(cluster, Reads.ReadListedAsync);

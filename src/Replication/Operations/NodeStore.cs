@@ -1,5 +1,4 @@
 using OrleansKv.Backups;
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -20,10 +19,6 @@ public sealed class NodeStore : INodeStore
 
     internal NodeStore(ClusterContext cluster, Replica replica, NodeOperations parts) =>
         (_cluster, _replica, _parts, _gate) = (cluster, replica, parts, parts.Gate);
-
-    public bool HasTransactions => _cluster.Node.Level >= FeatureLevel.Transactions;
-
-    public bool JoinsReceipts => _cluster.Node.Level >= FeatureLevel.SplitReceipts;
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
 
@@ -59,7 +54,7 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (_gate.RefusalOf(key, change) is { } refusal) return result = refusal;
+            if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
             change = _cluster.RetryLog.WithSentAfter(change);
             return result = await _parts.Dispatches.RunAsync(key, change, end).WaitAsync(cancellationToken);
@@ -73,7 +68,7 @@ public sealed class NodeStore : INodeStore
 
     public async ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
     {
-        if (!_cluster.RetryLog.IsInUse || _gate.WriteRefusal is not null) return;
+        if (_gate.WriteRefusal is not null) return;
         Change[] dated = [.. changes.Select(_cluster.RetryLog.WithSentAfter)];
         await _parts.Dispatches.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
     }
@@ -86,7 +81,7 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (await _gate.RefusalOfAsync(plan, cancellationToken) is { } refusal) return result = refusal;
+            if (plan.MayWrite.Count > 0 && _gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
             return result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
         }

@@ -33,14 +33,9 @@ public sealed record Hello(
     public PeerStart? Seen { get; init; }
 
     /// <summary>
-    /// The disk that is asked to store <see cref="Configuration"/>, because it is about to be added (rule R73). Only
-    /// programs that know feature level 3 can read a hello with one.
+    /// The disk that is asked to store <see cref="Configuration"/>, because it is about to be added (rule R73).
     /// </summary>
     public Guid? Invites { get; init; }
-
-    /// <summary>Why nothing is exchanged with a node whose program cannot read what the cluster writes.</summary>
-    public static CodecException OlderProgram(string who, int known, int needed) => new(
-        $"{who} runs an older program, which knows feature level {known}, and the cluster uses {needed}: upgrade it.");
 
     public byte[] Encode()
     {

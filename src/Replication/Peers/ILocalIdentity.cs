@@ -6,8 +6,11 @@ internal interface ILocalIdentity
     /// <summary>The identity of frames in this node's configuration; null while it has none.</summary>
     FrameIdentity? Identity { get; }
 
-    /// <summary>The feature level of this node (rule R59).</summary>
+    /// <summary>The feature level of this node's disk (rule R59).</summary>
     int Level { get; }
+
+    /// <summary>Whether this node neither votes nor serves until other nodes are upgraded (rule R146).</summary>
+    bool AwaitsUpgrade => false;
 
     /// <summary>The current hello of this node, without what it has seen of the receiver.</summary>
     Hello Hello { get; }
@@ -32,6 +35,11 @@ internal interface ILocalIdentity
 
     /// <summary>Whether the configuration has a voter of this name, with whichever disk.</summary>
     bool IsOfCluster(NodeId node) => true;
+
+    /// <summary>Notes what a peer has announced for a stream, even a refused one; null: it is down.</summary>
+    void NoteProgram(NodeId peer, PeerProgram? program)
+    {
+    }
 
     /// <summary>Notes how much the sender of a frame has on stable storage.</summary>
     /// <returns>The sender; null if its start is not the newest one that is known here.</returns>

@@ -24,12 +24,16 @@ internal interface IPeerStream : IAsyncDisposable
     /// <summary>The frames that the peer sends.</summary>
     PipeReader Input { get; }
 
-    /// <summary>The highest feature level that the program of the peer knows (rule R59).</summary>
-    int Level => FeatureLevel.First;
+    PeerProgram Program { get; }
+}
 
-    /// <summary>The peer understands requests that belong to a trace.</summary>
-    bool TakesTraces => false;
+/// <summary>The feature levels that a program announces when a stream is opened (rules R59 and R146).</summary>
+/// <param name="Oldest">The lowest level at which it votes. Releases up to 0.6 vote at every level.</param>
+/// <param name="Latest">The highest level that it knows.</param>
+internal sealed record PeerProgram(int Oldest, int Latest)
+{
+    public static readonly PeerProgram This = new(FeatureLevel.Oldest, FeatureLevel.Latest);
 
-    /// <summary>The peer understands share terms (rule R56).</summary>
-    bool TakesShareTerms => false;
+    /// <summary>Whether a node of this release, with a disk at that level, exchanges requests with it.</summary>
+    public bool Suits(int level) => Latest >= Math.Max(level, FeatureLevel.Oldest);
 }

@@ -6,6 +6,9 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>The link to one replica: that of this process, or that of a peer.</summary>
 public interface IReplicaLink : IVoterClock
 {
+    /// <summary>Whether it answers pings. Unless this node awaits an upgrade, it is then reachable.</summary>
+    bool IsAnswering => IsReachable;
+
     /// <summary>Whether it is reachable, and its answers count for a majority.</summary>
     bool IsVoting => IsReachable;
 
@@ -13,17 +16,6 @@ public interface IReplicaLink : IVoterClock
     /// Whether the replica stores values; false while its disk is nearly full, as far as this node knows.
     /// </summary>
     bool HasRoom => true;
-
-    /// <summary>Whether the program of the node answers the requests for ranges of keys (rule R63).</summary>
-    bool TakesRanges => true;
-
-    /// <summary>
-    /// Whether the program of the node answers the requests for pages with ballots (rule R88), and for snapshots.
-    /// </summary>
-    bool TakesPages => true;
-
-    /// <summary>Whether it sends many entries in one answer, and takes part in a handover (rule R75).</summary>
-    bool TakesHandovers => false;
 
     /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>
     bool IsFilling => false;

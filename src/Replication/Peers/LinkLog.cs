@@ -100,6 +100,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
     private static (string Reason, bool IsUsual) Explain(Exception e) => e switch
     {
         CodecException => ($"its answer cannot be understood: {e.Message.TrimEnd('.')}", false),
+        OlderProgramException => (e.Message, false),
         OperationCanceledException => ("no answer", true),
         HttpRequestException { InnerException: SocketException socket } => (Explain(socket.SocketErrorCode), true),
         SocketException socket => (Explain(socket.SocketErrorCode), true), // it ended as it was established
@@ -121,3 +122,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
         _ => $"no connection ({error})",
     };
 }
+
+/// <summary>The peer knows less than the feature level of this node (rule R59).</summary>
+internal sealed class OlderProgramException()
+    : IOException("it runs a release before 0.6, and counts as down until it is upgraded");

@@ -16,10 +16,14 @@ internal sealed class PeerConnection(
     /// <summary>Ends the open stream, or the pause before the next one.</summary>
     private volatile CancellationTokenSource? _stream;
     private volatile bool _hasGreeted;
+    private volatile int _level;
     private long _switchedAt;
 
     /// <summary>The peer has answered the last hello: all that is known of one that gets no stream.</summary>
     public bool HasGreeted => _hasGreeted;
+
+    /// <summary>The highest feature level that the peer knew when its last stream was opened.</summary>
+    public int Level => _level;
 
     public async Task RunAsync(IStreamUser user)
     {
@@ -104,6 +108,7 @@ internal sealed class PeerConnection(
         finally
         {
             _hasGreeted = theirs is not null;
+            if (theirs is null) self.NoteProgram(peer, null);
         }
     }
 
@@ -118,11 +123,13 @@ internal sealed class PeerConnection(
     {
         var sender = new FrameSender(identity, () => self.Stamp);
         await using var stream = await transport.OpenAsync(sender, stop);
-        if (stream.Level < self.Level) throw Hello.OlderProgram($"{peer}", stream.Level, self.Level);
+        self.NoteProgram(peer, stream.Program);
+        if (!stream.Program.Suits(self.Level)) throw new OlderProgramException();
+        _level = stream.Program.Latest;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Interlocked.Exchange(ref _stream, ended);
         report.Connected();
-        user.Opened(new(sender, stream.Level, stream.TakesTraces, stream.TakesShareTerms));
+        user.Opened(sender);
         var reader = new FrameReader(identity, stamp => OnFrame(identity, stamp), user.Receive);
         await reader.RunAsync(stream.Input, ended.Token);
     }
@@ -137,22 +144,10 @@ internal sealed class PeerConnection(
     }
 }
 
-/// <summary>An open stream, and what the program at its other end understands (rule R59).</summary>
-/// <param name="Level">The highest feature level that it knows.</param>
-internal sealed record OpenStream(FrameSender Sender, int Level, bool TakesTraces, bool TakesShareTerms)
-{
-    /// <summary>
-    /// The peer would end the stream at a request that it does not know. And it answers in the configuration of the
-    /// stream, so the answer to a request of another one could not be counted (rule R45).
-    /// </summary>
-    public bool Carries(PeerRequest request) => request.Level <= Level
-        && (!request.IsOfConfiguration || request.ConfigurationEpoch == Sender.Identity.ConfigurationEpoch);
-}
-
 /// <summary>What sends requests on the streams of a <see cref="PeerConnection"/>.</summary>
 internal interface IStreamUser
 {
-    void Opened(OpenStream stream);
+    void Opened(FrameSender stream);
 
     void Receive(long id, ref ByteReader reply);
 

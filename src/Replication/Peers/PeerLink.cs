@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
@@ -15,6 +14,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <summary>How long a request waits for its reply by default.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
+    private readonly ILocalIdentity _self;
     private readonly ReplicationTiming _timing;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -28,7 +28,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     /// <summary>It is also the lock under which requests are numbered, and the stream is closed.</summary>
     private readonly PendingReplies _pending;
-    private volatile OpenStream? _stream;
+    private volatile FrameSender? _stream;
     private long _nextId;
 
     /// <summary>A request other than a ping was sent since the last ping.</summary>
@@ -42,7 +42,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         NodeId node, string address, IPeerTransport transport, ILocalIdentity self, ReplicationTiming timing,
         TimeProvider time, ILogger log)
     {
-        (Node, _transport, _timing, _time, _log) = (node, transport, timing, time, log);
+        (Node, _transport, _self, _timing, _time, _log) = (node, transport, self, timing, time, log);
         (_pending, _silence, _clock, _range) = (new(time), new(time), new(time), new(self.Hello.Node, time, log));
         _report = new(self.Hello.Node, node, address, log);
         Connection = new(node, transport, self, _report, time, _stop.Token);
@@ -55,7 +55,10 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <summary>A stream is open, whether or not the peer answers on it.</summary>
     public bool IsConnected => _stream is not null;
 
-    public bool IsReachable => IsConnected && SilentFor < _timing.Suspicion;
+    public bool IsAnswering => IsConnected && SilentFor < _timing.Suspicion;
+
+    /// <summary>A node that awaits an upgrade sends no operation, not even a read (rule R146).</summary>
+    public bool IsReachable => IsAnswering && !_self.AwaitsUpgrade;
 
     /// <inheritdoc cref="PeerSilence.Milliseconds"/>
     public long SilentFor => _silence.Milliseconds(IsConnected);
@@ -77,20 +80,6 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     /// <summary>The cluster file no longer has this address, or the node is stopping.</summary>
     public bool IsClosed => _stop.IsCancellationRequested;
-
-    /// <summary>
-    /// The highest feature level that the program of the peer knows; 0 while there is no stream, since it may be
-    /// replaced by an older one (rule R59).
-    /// </summary>
-    public int Level => _stream?.Level ?? 0;
-
-    public bool TakesShareTerms => _stream is { TakesShareTerms: true };
-
-    public bool TakesRanges => Level >= FeatureLevel.Ranges;
-
-    public bool TakesPages => Level >= FeatureLevel.Pages;
-
-    public bool TakesHandovers => Level >= FeatureLevel.Handovers;
 
     public PolicyReport? Policies => _policies;
 
@@ -123,11 +112,21 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     public bool TrySend(PeerRequest request, Action<PeerReply> reply, TimeSpan patience) =>
         IsReachable && Post(request, new(reply), patience);
 
+    /// <summary>Asks for the feature level of the peer's disk, which release 0.6 reports only with a digest.</summary>
+    /// <returns>0 if the peer does not answer, or has no vote.</returns>
+    public Task<int> AskDiskLevelAsync(long configurationEpoch)
+    {
+        var level = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var request = new PeerRequest.Heads(After: null, Limit: 1) { ConfigurationEpoch = configurationEpoch };
+        var waiter = new Waiter(reply => level.SetResult((reply as PeerReply.Heads)?.Level ?? 0));
+        return Post(request, waiter, TimeSpan.FromMilliseconds(_timing.Round)) ? level.Task : Task.FromResult(0);
+    }
+
     /// <inheritdoc cref="PeerReports.Announce"/>
     public void Update(PeerStatus news) => _reports.Announce(news);
 
     /// <summary>This node has stored another configuration.</summary>
-    public void OnSwitched() => Connection.OnSwitched(_stream?.Sender.Identity);
+    public void OnSwitched() => Connection.OnSwitched(_stream?.Identity);
 
     public async ValueTask DisposeAsync()
     {
@@ -137,7 +136,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         _stop.Dispose();
     }
 
-    void IStreamUser.Opened(OpenStream stream)
+    void IStreamUser.Opened(FrameSender stream)
     {
         _silence.Heard();
         _reports.BeginStream();
@@ -172,12 +171,13 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     {
         lock (_pending)
         {
-            if (_stream is not { } stream || _pending.Count >= Limits.PeerQueue || !stream.Carries(request))
+            if (_stream is not { } stream || _pending.Count >= Limits.PeerQueue) return false;
+            // The peer answers in the configuration of the stream (rule R45).
+            if (request.IsOfConfiguration && request.ConfigurationEpoch != stream.Identity.ConfigurationEpoch)
                 return false;
-            if (request.Trace is not null && !stream.TakesTraces) request = request with { Trace = null };
             try
             {
-                if (!stream.Sender.TryAdd(++_nextId, request, PeerRequestCodec.Write)) return false;
+                if (!stream.TryAdd(++_nextId, request, PeerRequestCodec.Write)) return false;
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -216,7 +216,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private void Ping()
     {
         var (sent, news) = (_clock.Start(), _reports.Announcements);
-        var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Sender.Identity.ConfigurationEpoch ?? 0);
+        var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Identity.ConfigurationEpoch ?? 0);
         Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait);
 
         void OnPong(PeerReply reply)

@@ -316,9 +316,8 @@ public sealed class Replica : IDisposable
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
         if (state != _store.State) batch.State = state;
-        if (!state.Seal.IsNone && _store.Level < FeatureLevel.Handovers)
-            batch.Level = Math.Max(batch.Level, FeatureLevel.Handovers);
-        if (batch.Rows.TryGetValue(PolicyTable.Key, out var policies)) NotePolicies(batch, VersionOf(policies));
+        if (batch.Rows.TryGetValue(PolicyTable.Key, out var policies))
+            Volatile.Write(ref _policyVersion, VersionOf(policies));
         if (!batch.IsEmpty) Committing?.Invoke(batch);
         var sweep = Sweep.Plan(_store, batch);
         if (!batch.IsEmpty) Commit(batch);
@@ -344,33 +343,11 @@ public sealed class Replica : IDisposable
             if (request is Request.Accept m && step.Row?.Entry is { IsVacant: false } && !row.HasValueIn(m.Epoch))
                 Runs.Storing(m.Key);
             if (request is Request.Accept accept) DroppedIds.Add(row, accept);
-            // Another node has raised the level: from now on no older program may read this disk.
-            if (LevelOf(request, step) is { } level && level > _store.Level) batch.Level = Math.Max(batch.Level, level);
             return step.Reply;
         }
     }
 
-    /// <summary>
-    /// An older program would not keep a share promise for all the keys that it covers (rule R56), and would
-    /// misread a segmented retry log (rule R124).
-    /// </summary>
-    private static int? LevelOf(Request request, Step step) => request switch
-    {
-        Request.PrepareShare prepare => (int)prepare.Scope,
-        Request.Accept { Key.IsVital: true } when RetryLogPage.IsOfSegmentedLog(step.Row?.Entry?.Value) =>
-            FeatureLevel.RetrySegments,
-        _ => step.Row?.Entry?.Level,
-    };
-
     private static long VersionOf(Register? policies) => policies?.Entry?.RevisionOfValue ?? 0;
-
-    /// <summary>An older program would ignore the policies, so it must not open this disk any more.</summary>
-    private void NotePolicies(StoreBatch batch, long version)
-    {
-        if (version > 0 && _store.Level < FeatureLevel.Histories)
-            batch.Level = Math.Max(batch.Level, FeatureLevel.Histories);
-        Volatile.Write(ref _policyVersion, version);
-    }
 
     private void Commit(StoreBatch batch)
     {

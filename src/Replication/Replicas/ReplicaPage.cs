@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>Reads a page of rows with their ballots, of a replica (rule R88) or of its snapshot (rule R82).</summary>
-internal sealed class ReplicaPage(IRows source, int level, PeerRequest.Page request)
+internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
 {
     /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
     private const int MaxSeeks = 512;
@@ -24,11 +24,11 @@ internal sealed class ReplicaPage(IRows source, int level, PeerRequest.Page requ
 
     /// <summary>The clear epoch must not move while the rows are read.</summary>
     /// <param name="runs">Deleted keys to leave out (rule R64); null for a snapshot (rule R84).</param>
-    public static PeerReply.Page Read(IRows source, int level, DeletedRuns? runs, PeerRequest.Page request)
+    public static PeerReply.Page Read(IRows source, DeletedRuns? runs, PeerRequest.Page request)
     {
         while (true)
         {
-            var page = new ReplicaPage(source, level, request).Read(runs);
+            var page = new ReplicaPage(source, request).Read(runs);
             if (source.State.Epoch == page.Epoch) return page;
         }
     }
@@ -54,7 +54,6 @@ internal sealed class ReplicaPage(IRows source, int level, PeerRequest.Page requ
     private bool Add(Key key, Register row)
     {
         if (!request.Keys.ShowsSystem && key.IsSystem) return Skip(key); // rule R51
-        if (!request.Keys.ShowsSystem && FeatureLevel.Hides(level, key)) return true;
         _highest = Math.Max(_highest, row.Entry?.HighestRevision ?? 0);
         _bytes += (3 * key.Text.Length) + (row.Entry?.Bytes ?? 0);
         var entry = row.Entry?.Epoch == ClearEpochs.Of(key, _state.Epoch) ? row.Entry : null;

@@ -128,7 +128,7 @@ internal static class ReplicaRequestHandler
 
     private static PeerReply.Page Current(IAcceptorStore store, DeletedRuns runs, PeerRequest.Page m)
     {
-        var page = ReplicaPage.Read(store, store.Level, runs, m);
+        var page = ReplicaPage.Read(store, runs, m);
         Hint(runs, page.Keys.Select(row => new ScannedKey(row.Key, row.HasValue)));
         // A few large histories fill a page.
         if (m.SkipsHistories && page is { End: not null, Keys: [.., { HasValue: false } last] }) runs.Hint(last.Key);
@@ -147,14 +147,13 @@ internal static class ReplicaRequestHandler
     /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>
     private static IReadOnlyList<Key> Scan(IAcceptorStore store, PeerRequest.Scan m)
     {
-        bool IsHidden(Key key) => key.IsSystem || FeatureLevel.Hides(store.Level, key);
         var page = store.Scan(m.Prefix, m.After, m.Limit);
-        if (m.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal) || !page.Any(IsHidden))
+        if (m.Prefix.StartsWith(Key.SystemPrefix, StringComparison.Ordinal) || !page.Any(key => key.IsSystem))
             return page;
         var found = new List<Key>();
         while (true)
         {
-            found.AddRange(page.Where(key => !IsHidden(key)).Take(m.Limit - found.Count));
+            found.AddRange(page.Where(key => !key.IsSystem).Take(m.Limit - found.Count));
             if (found.Count == m.Limit || page.Count == 0) return found;
             page = store.Scan(m.Prefix, page[^1].Text, Limits.PageKeys);
         }

@@ -32,7 +32,6 @@ internal static class ReplicaScan
             foreach (var (key, hasValue) in keys)
             {
                 if (key.IsSystem && !showsSystem) continue; // rule R51
-                if (!showsSystem && FeatureLevel.Hides(store.Level, key)) continue; // no run may cover its value
                 rows.Add(new(key, hasValue));
                 if (hasValue && ++values == request.Values) return AnswerUpTo(key);
             }
@@ -89,7 +88,7 @@ internal static class ReplicaScan
         {
             var keys = new KeySelection(side, Descending: false, ShowsSystem: false);
             var request = new PeerRequest.Page(keys, Limits.PageKeys, PeerRequest.Page.MaxBytes) { WithEntries = true };
-            var page = ReplicaPage.Read(snapshot, store.Level, runs: null, request);
+            var page = ReplicaPage.Read(snapshot, runs: null, request);
             if (page.End is not null) return new(epoch, null);
             foreach (var row in page.Keys)
                 if (!row.Accepted.IsNone)

@@ -44,7 +44,7 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     }
 
     public PeerReply Read(PeerRequest.Page request) => Read(request.Snapshot, (snapshot, isBusy) =>
-        ReplicaPage.Read(snapshot, replica.Store.Level, runs: null, request) with { IsBusy = isBusy });
+        ReplicaPage.Read(snapshot, runs: null, request) with { IsBusy = isBusy });
 
     public PeerReply Read(PeerRequest.Block request) => Read(request.Snapshot, (snapshot, isBusy) =>
         new SnapshotBlock(snapshot, request).Read() with { IsBusy = isBusy });

@@ -377,8 +377,7 @@ internal sealed class Watcher
 
     /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
     private bool IsWanted(Key key) =>
-        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal)
-        && !FeatureLevel.Hides(_context.Store.Level, key);
+        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(_prefix, StringComparison.Ordinal);
 
     /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
     private bool MustDeliver(Key key, Entry entry) =>

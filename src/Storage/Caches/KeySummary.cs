@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
@@ -53,7 +52,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     /// <param name="state">Read before <paramref name="keys"/> is: a commit in between makes the file outdated.</param>
     public void SaveLast(CommittedState state, LiveKeys keys)
     {
-        if (state is { Count: >= MinRows, Level: >= FeatureLevel.LoadedStores } && Encode(state, keys) is { } file)
+        if (state is { Count: >= MinRows, Level: >= DiskLevels.Summaries } && Encode(state, keys) is { } file)
             Write(file);
     }
 

@@ -29,10 +29,10 @@ internal static class MetaRow
     /// The version of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level,
     /// and would take its additional bytes for damage.
     /// </summary>
-    private const byte TotalsVersion = FeatureLevel.StoredTotals;
+    private const byte TotalsVersion = DiskLevels.Totals;
 
     /// <summary>The version of the envelope of <see cref="Last"/> with a census.</summary>
-    private const byte CensusVersion = FeatureLevel.Censuses;
+    private const byte CensusVersion = DiskLevels.Censuses;
 
     /// <summary>Written by every commit: the numbers after it.</summary>
     public const string Last = "last";
@@ -47,7 +47,7 @@ internal static class MetaRow
 
     /// <summary>The version of the envelope of <see cref="Last"/>.</summary>
     public static byte VersionOf(CommittedState state) =>
-        state is { Level: >= FeatureLevel.Censuses, Census: not null } ? CensusVersion
+        state is { Level: >= DiskLevels.Censuses, Census: not null } ? CensusVersion
         : state.Totals is not null ? TotalsVersion
         : RecordEnvelope.Version;
 

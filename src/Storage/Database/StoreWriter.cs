@@ -69,12 +69,12 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         if (commit.State.Count < SmallStoreRows && database.RegisterBytes < SmallStore) database.Flush(waits: false);
     }
 
-    /// <summary>Stores the identity of a new start, and a loss that was found at the start.</summary>
+    /// <summary>Stores the identity of a new start, the level, and a loss that was found at the start.</summary>
     public void Start(StoreIdentity identity, CommittedState state)
     {
         _write.Clear();
         Meta(MetaRow.Identity, identity, MetaCodec.Write);
-        if (state.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
+        Add(new StoreBatch { Loss = state.Loss, Level = state.Level == FeatureLevel.First ? 0 : state.Level });
         AddLast(state);
         database.Write(_write);
     }
@@ -92,7 +92,6 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     {
         _write.Clear();
         var all = new StoreBatch { State = state.State, Configuration = state.Configuration, Loss = state.Loss };
-        if (state.Level != FeatureLevel.First) all.Level = state.Level;
         all.Progress.AddRange(state.Progress.Values);
         all.Peers.AddRange(state.Peers.Values);
         Add(all);

@@ -13,7 +13,7 @@ public sealed class MemoryStore : IAcceptorStore
     private readonly Lock _lock = new();
     private ReplicaState _state = ReplicaState.Initial;
     private ClusterConfiguration? _configuration;
-    private int _level = FeatureLevel.First;
+    private int _level = FeatureLevel.Oldest;
     private long _lastChange;
     private long _erasedUpTo;
     private string? _loss;
@@ -41,7 +41,12 @@ public sealed class MemoryStore : IAcceptorStore
 
     public ClusterConfiguration? Configuration => ReadState(() => _configuration);
 
-    public int Level => ReadState(() => _level);
+    /// <summary>Tests of an upgrade set it, as if an older release had written the store.</summary>
+    public int Level
+    {
+        get => ReadState(() => _level);
+        internal set => _level = value;
+    }
 
     public ReplicaState State => ReadState(() => _state);
 

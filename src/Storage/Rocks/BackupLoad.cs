@@ -54,7 +54,7 @@ public static class BackupLoad
                 State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
                 LastChange = rows,
                 Count = rows,
-                Level = FeatureLevel.Censuses,
+                Level = FeatureLevel.Oldest,
                 Census = new(census, IsWhole: true),
                 Origin = new(DigestOf(header), rows),
             };

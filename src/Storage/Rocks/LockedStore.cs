@@ -22,6 +22,9 @@ public sealed class LockedStore : IDisposable
     /// <summary>Null when the folder has no store.</summary>
     public StorePeek? Found { get; private set; }
 
+    /// <summary>Whether the store is that of release 0.1, which <see cref="Open"/> converts for good.</summary>
+    public bool NeedsConversion => Found is not null && !_isDatabase;
+
     /// <summary>Takes the exclusive lock of the folder, which is created if it does not exist.</summary>
     /// <exception cref="StoreException">
     /// The folder is in use or cannot be written, or its store cannot be read.

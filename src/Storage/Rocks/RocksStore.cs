@@ -170,7 +170,7 @@ public sealed class RocksStore : IAcceptorStore
             _standIns.Clear();
             _absent = KeySpan.None;
             Begin(prepared);
-            if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= FeatureLevel.StoredTotals)
+            if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
@@ -227,7 +227,7 @@ public sealed class RocksStore : IAcceptorStore
 
     public void VisitRecords(KeySpan span, Func<RecordView, bool> next) => Walks.VisitRecords(() => Once(span), next);
 
-    public UInt128? TryGetAllHeads() => _committed is { Level: >= FeatureLevel.Censuses } last
+    public UInt128? TryGetAllHeads() => _committed is { Level: >= DiskLevels.Censuses } last
         ? Census.TryGet(last.Census, last.State.Epoch, this)?.Heads
         : null;
 

@@ -19,7 +19,7 @@ internal static class StoreOpening
         }
         else
         {
-            Create(folder.Path, options, (_, _) => new(NewIdentity(node), CommittedState.Nothing));
+            CreateEmpty(folder.Path, node, options, FeatureLevel.Oldest);
             return Start(folder.Path, options, isNew: true);
         }
         return Start(folder.Path, options, isNew: false);
@@ -62,6 +62,12 @@ internal static class StoreOpening
             mark.Begin(meta.State.Commits, meta.State.LastChange);
         }
         DurableFile.Rename(path, StoreFolder.DatabaseIn(folder));
+    }
+
+    public static void CreateEmpty(string folder, NodeId node, StoreOptions options, int level)
+    {
+        RocksNative.Load();
+        Create(folder, options, (_, _) => new(NewIdentity(node), CommittedState.Nothing with { Level = level }));
     }
 
     /// <summary>Deletes the database, in one step for whoever starts next.</summary>

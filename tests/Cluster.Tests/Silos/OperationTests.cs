@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
-using OrleansKv.Consensus;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 
@@ -13,8 +12,6 @@ public sealed class OperationTests(SiloCluster cluster) : SiloTest(cluster)
     [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
     public async Task It_ends_the_same_alone_and_in_a_batch(string name)
     {
-        await Poll.UntilAsync(
-            "the level is raised", () => Cluster.Nodes.All(node => node.Status.FeatureLevel == FeatureLevel.Latest));
         await using var services = new ServiceCollection()
             .AddLogging().AddSingleton<IGrainFactory>(Cluster.Client).AddOrleansKv().BuildServiceProvider();
         var (given, client) = (OperationCases.Named(name), services.GetRequiredService<IKeyValueClient>());

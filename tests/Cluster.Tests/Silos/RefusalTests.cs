@@ -53,7 +53,6 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task The_keys_of_an_application_have_grains_that_only_nodes_can_call()
     {
         var node = Cluster.Nodes[0].Host;
-        await Poll.UntilAsync("the level is raised", () => node.Cluster.Node.Level >= 2);
         foreach (var owner in Cluster.Nodes)
         {
             var key = Enumerable.Range(0, 1000).Select(i => Key.From($"{i}"))

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 
@@ -64,7 +63,10 @@ public sealed class GoldenTests
         { new Request.AskEpoch(), "05" },
         { new Request.InstallEpoch(128), "06" + "8001" },
         { new Request.RaiseFloor(300), "08" + "AC02" },
-        { new Request.PrepareShare(1, Second, NodeSet.Of([new(1), new(2)])), "09" + "01" + BallotHex + "06000000" },
+        {
+            new Request.PrepareShare(1, Second, NodeSet.First(2)) { Scope = ShareScope.NewKeys },
+            "09" + "01" + BallotHex + "06000000"
+        },
         {
             new Request.PrepareShare(1, Second, NodeSet.First(2)) { Scope = ShareScope.NewKeysOfApplications },
             "0A" + "01" + BallotHex + "06000000"

@@ -9,7 +9,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using OrleansKv.Api;
 using OrleansKv.Client;
-using OrleansKv.Consensus;
 using OrleansKv.Embedded;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
@@ -71,7 +70,7 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         await _replica.StartAsync();
         await Task.WhenAll(ServeAsync(), StartSiloAsync());
         await Poll.UntilAsync(
-            "the node serves everything", () => _replica.IsReady && Status.FeatureLevel == FeatureLevel.Latest);
+            "the node serves everything", () => _replica.IsReady);
     }
 
     public async Task DisposeAsync()

@@ -46,8 +46,6 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
         inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken);
 
-    public bool HasTransactions => inner.HasTransactions;
-
     public async ValueTask<WriteResult> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
     {

@@ -6,9 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Api;
-using OrleansKv.Consensus;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
 
@@ -66,7 +64,7 @@ public sealed class StoreCluster : IAsyncLifetime
         }
         await Poll.UntilAsync(
             "the replicas form a cluster at the latest level",
-            () => _nodes.All(node => node.Host.IsReady && node.Host.Status.FeatureLevel == FeatureLevel.Latest));
+            () => _nodes.All(node => node.Host.IsReady));
     }
 
     public async Task ClearAsync() => (await _nodes[0].Host.Store.ClearAsync(0, CancellationToken.None)).OrThrow("*");

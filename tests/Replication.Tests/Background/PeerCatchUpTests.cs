@@ -75,7 +75,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         await RunToEndAsync();
         Assert.Equal(1, Progress);
         Assert.Null(_own.Read(Samples.Key(1)));
-        Assert.Empty(Peer.Of<Request.Read>());
+        Assert.Empty(Peer.Requests.OfType<PeerRequest.Entries>());
     }
 
     [Fact]
@@ -85,7 +85,6 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         _own.Commit(new() { State = new(2, default) });
         await RunToEndAsync();
         Assert.Null(_own.Read(Samples.Key(1)));
-        Assert.Equal(2, Theirs.State.Epoch);
     }
 
     [Fact]
@@ -118,7 +117,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         Theirs.PutAll(Samples.Keys(10), 1, "x");
         _own.PutAll(Samples.Keys(9), 1, "x");
         await RunToEndAsync();
-        Assert.Single(Peer.Of<Request.Read>());
+        Assert.Single(Peer.Requests.OfType<PeerRequest.Entries>().SelectMany(asked => asked.Keys));
     }
 
     [Fact]

@@ -97,16 +97,6 @@ public sealed class SortedCopyTests : IDisposable
         Assert.Equal(0, Pages);
     }
 
-    [Theory]
-    [InlineData(FeatureLevel.Handovers)]
-    [InlineData(FeatureLevel.StoredTotals)]
-    public async Task A_new_disk_enters_the_level_of_the_disk_that_it_copies(int level)
-    {
-        Peer.Store.Commit(new() { Level = level });
-        await Make().RunAsync(0, default);
-        Assert.Equal(level, Own.Level);
-    }
-
     [Fact]
     public void No_answer_reads_a_whole_page_of_large_values()
     {

@@ -43,8 +43,6 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 
     public bool IsSwitching => false;
 
-    public int Level => FeatureLevel.Latest;
-
     public long Epoch => Own.State.Epoch;
 
     public long ConfigurationEpoch => 0;

@@ -61,14 +61,8 @@ public sealed class ReconfigurationTests
         Assert.NotNull(With(empty with { Configuration = Three }).Next);
 
         (VoterChangeResult, ClusterConfiguration? Next) With(params Hello[] met) => Reconfiguration.Plan(
-            Three, add, new(A, Set("ABCD"), Set("ABC"), default, met.ToDictionary(hello => hello.Node)));
+            Three, add, new(A, Set("ABCD"), Set("ABC"), met.ToDictionary(hello => hello.Node)));
     }
-
-    [Fact]
-    public void An_upgrade_has_to_be_finished_first() => Refuses(
-        "once C runs this version", true,
-        Reconfiguration.Plan(
-            Three, new(Remove: Set("B")), new(A, Set("ABC"), Set("ABC"), Set("C"), new Dictionary<NodeId, Hello>())));
 
     [Fact]
     public void Asking_again_changes_nothing_and_another_change_has_to_wait()
@@ -110,7 +104,7 @@ public sealed class ReconfigurationTests
         ClusterConfiguration mine, VoterChange change, string up)
     {
         var met = ((change.Add - mine.Current) | change.Replace).ToArray().ToDictionary(node => node, Empty);
-        return Reconfiguration.Plan(mine, change, new(A, Set(Listed.Replace(",", "")), Set(up), default, met));
+        return Reconfiguration.Plan(mine, change, new(A, Set(Listed.Replace(",", "")), Set(up), met));
     }
 
     private static void Refuses(string why, bool mayPass, (VoterChangeResult Result, ClusterConfiguration? Next) plan)

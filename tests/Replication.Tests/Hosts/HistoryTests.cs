@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Backups;
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Support;
@@ -33,17 +32,6 @@ public sealed class HistoryTests : IAsyncLifetime
         _engine.Dispose();
         await _cluster.DisposeAsync();
         _folder.Dispose();
-    }
-
-    [Fact]
-    public async Task No_policy_is_set_while_a_node_runs_the_previous_release()
-    {
-        await using var older = await HostCluster.AtLevelAsync(
-            FeatureLevel.Histories - 1, HostCluster.Quick with { Operation = 2000 });
-        using var engine = EngineOf(older["A"]);
-        var refused = (await engine.SetPolicyAsync(Admin, new("", 3), default)).Value;
-        Assert.Contains("finish the upgrade", Assert.IsType<WriteResult.NotApplied>(refused).Reason);
-        Assert.Empty((await engine.ListPoliciesAsync(Admin, default)).Value);
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -42,8 +41,7 @@ internal sealed class HostCluster : IAsyncDisposable
     {
         _addresses = names.ToDictionary(
             NodeId.Parse, _ => new NodeAddress("127.0.0.1:1", FreePorts.NextAddress()));
-        foreach (var name in names) Disks[name] = new(NodeId.Parse(name), Guid.NewGuid());
-        foreach (var disk in Disks.Values) disk.Commit(new() { Level = fromLevel });
+        foreach (var name in names) Disks[name] = new(NodeId.Parse(name), Guid.NewGuid()) { Level = fromLevel };
     }
 
     public ReplicationTiming Timing { get; init; } = Quick;
@@ -85,20 +83,6 @@ internal sealed class HostCluster : IAsyncDisposable
     /// <summary>A key that the node owns while A, B and C are up.</summary>
     public static Key KeyOwnedBy(string node) => Key.From(Enumerable.Range(0, 100).Select(i => $"k{i}")
         .First(key => Rendezvous.Owner(key, NodeSet.First(3).ToArray()) == NodeId.Parse(node)));
-
-    /// <summary>For tests of an upgrade: three serving nodes whose programs know no higher level.</summary>
-    public static async Task<HostCluster> AtLevelAsync(int level, ReplicationTiming? timing = null)
-    {
-        string[] names = ["A", "B", "C"];
-        var cluster = new HostCluster(level, names)
-        {
-            Timing = timing ?? Quick,
-            Wire = (_, transport) => new AnnouncedLevel(transport, () => level),
-        };
-        foreach (var name in names) await cluster.StartAsync(name);
-        await cluster.AllVoteAsync();
-        return cluster;
-    }
 
     public async Task StartAsync(string name, string? noVote = null)
     {

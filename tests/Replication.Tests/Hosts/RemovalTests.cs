@@ -1,8 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 using OrleansKv.TestKit.Stores;
 
@@ -54,7 +52,6 @@ public sealed class RemovalTests
             reply => answered.SetResult((reply, store.State)));
         var (page, state) = await answered.Task.Soon();
         Assert.Empty(Assert.IsType<PeerReply.HandedOver>(page).Held);
-        Assert.Equal((2, seal, 70, FeatureLevel.Handovers),
-            (state.Epoch, state.Seal, state.Floor.Revision, store.Level));
+        Assert.Equal((2, seal, 70), (state.Epoch, state.Seal, state.Floor.Revision));
     }
 }

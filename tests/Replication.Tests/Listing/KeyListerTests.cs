@@ -68,14 +68,11 @@ public sealed class KeyListerTests
     }
 
     /// <summary>Bounds and keys are made of characters whose order differs in UTF-16 and UTF-8.</summary>
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Any_range_has_exactly_its_keys_in_pages_and_in_a_count(bool nodesTakeRanges)
+    [Fact]
+    public async Task Any_range_has_exactly_its_keys_in_pages_and_in_a_count()
     {
-        var random = new Random(nodesTakeRanges ? 1 : 2);
+        var random = new Random(1);
         string[] letters = ["\0", "a", "b", "\uD7FF", "\uE000", "\U0010FFFF"];
-        foreach (var link in _bench.Links.Skip(1)) link.TakesRanges = nodesTakeRanges;
         for (var i = 0; i < 120; i++) Put(Text(), [.. Enumerable.Range(0, 3).Where(at => at != i % 3)]);
         for (var i = 0; i < 300; i++)
         {
@@ -83,7 +80,7 @@ public sealed class KeyListerTests
             {
                 From = random.Next(2) == 0 ? null : Text(),
                 To = random.Next(2) == 0 ? null : Text(),
-                Descending = nodesTakeRanges && random.Next(2) == 0,
+                Descending = random.Next(2) == 0,
             };
             var expected = _store.Keys.Select(key => key.Text).Where(query.Includes).Order(KeyOrder.Instance).ToList();
             if (query.Descending) expected.Reverse();
@@ -100,14 +97,6 @@ public sealed class KeyListerTests
         }
 
         string Text() => string.Concat(random.GetItems(letters, random.Next(1, 4)));
-    }
-
-    [Fact]
-    public async Task Keys_are_not_listed_backward_with_the_help_of_older_programs()
-    {
-        _bench.Links[1].TakesRanges = _bench.Links[2].TakesRanges = false;
-        var page = await _lister.RunAsync(new("", null, 1) { Descending = true }, default);
-        Assert.Contains("newer program", page.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Support;
@@ -40,16 +39,6 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         var page = (await engine.ListAsync(shop, new("", null, 1), default)).Value;
         Assert.Equal(("a", "a"), (page.Keys[0].Key.Text, page.Cursor));
         Assert.Equal(["bank", "shop"], (await engine.ApplicationsAsync(shop, default)).Value);
-    }
-
-    [Fact]
-    public async Task They_wait_for_the_feature_level()
-    {
-        await using var alone = new HostCluster(FeatureLevel.First, "A", "B", "C");
-        await alone.StartAsync("A");
-        var result = await alone["A"].Store.ChangeAsync(
-            KeyOf("shop", "k"), Change.Set(alone["A"].Ids.Next(), Bench.Text("v")), default);
-        Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
@@ -16,9 +15,7 @@ public sealed class LegacyKeysTests
     [Fact]
     public async Task They_are_read_listed_deleted_and_cleared_beside_system_keys_that_stay_hidden()
     {
-        await using var cluster = await StartAsync("A", "B", "C");
-        await Poll.UntilAsync(
-            "the level is raised", () => cluster.Disks.Values.All(disk => disk.Level >= FeatureLevel.LegacyKeys));
+        await using var cluster = await UpgradedAsync();
         var (a, b) = (cluster["A"], cluster["B"].Store);
         foreach (var name in new[] { "tokens", "membership/x" })
             Assert.IsType<WriteResult.Committed>(await a.SystemKeys.SetAsync(name, Bench.Text("own"), default));
@@ -37,22 +34,7 @@ public sealed class LegacyKeysTests
         Assert.IsType<ReadResult.Found>(await a.SystemKeys.GetAsync("tokens", default));
     }
 
-    /// <summary>An older program would answer in the epoch of system keys, and write over them.</summary>
-    [Fact]
-    public async Task They_wait_for_the_feature_level()
-    {
-        await using var cluster = await StartAsync("A");
-        var (a, key) = (cluster["A"], Key.Existing("_/mine"));
-        var read = await a.Store.GetAsync(key, Consistency.Linearizable, default);
-        Assert.Contains("feature level 2", Assert.IsType<ReadResult.Unavailable>(read).Reason);
-        var deleted = await a.Store.ChangeAsync(key, Change.Delete(a.Ids.Next()), default);
-        Assert.Contains("feature level 2", Assert.IsType<WriteResult.NotApplied>(deleted).Reason);
-        PeerReply? scanned = null;
-        ReplicaRequestHandler.Answer(a.Replica, new PeerRequest.Scan("", null, 10), reply => scanned = reply);
-        Assert.Empty(Assert.IsType<PeerReply.Scan>(scanned).Keys);
-    }
-
-    private static async Task<HostCluster> StartAsync(params string[] running)
+    private static async Task<HostCluster> UpgradedAsync()
     {
         var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
         var ballot = new Ballot(1, NodeId.Parse("A"), 1, 1);
@@ -63,7 +45,7 @@ public sealed class LegacyKeysTests
                 batch.Rows[Key.Existing(name)] = new(ballot, ballot, new(1, 1, Bench.Text("old"), 0, 0, []));
             disk.Commit(batch);
         }
-        foreach (var name in running) await cluster.StartAsync(name);
+        await cluster.FormAsync();
         return cluster;
     }
 }

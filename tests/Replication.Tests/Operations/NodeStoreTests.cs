@@ -1,8 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Consensus;
 using OrleansKv.Hosting;
-using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Peers;
@@ -39,19 +37,16 @@ public sealed class NodeStoreTests
     }
 
     [Theory]
-    [InlineData(FeatureLevel.Times, false, true)]
-    [InlineData(FeatureLevel.Latest, false, false)]
-    [InlineData(FeatureLevel.Latest, true, true)]
-    public async Task A_bulk_change_activates_no_grain_once_all_nodes_know_the_hint(
-        int level, bool isActive, bool reachesGrain)
+    [InlineData(false), InlineData(true)]
+    public async Task A_bulk_change_reaches_a_grain_only_if_that_is_active(bool isActive)
     {
-        await using var cluster = await HostCluster.AtLevelAsync(level);
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var (a, b, grains) = (cluster["A"], cluster["B"], new FakeGrains("B"));
         a.Proposers.Attach(new FakeGrains("B"));
         b.Proposers.Attach(grains);
         if (isActive) b.Proposers.Cache.Attach(K, new Activation());
         grains.Answer.SetResult(Committed);
-        Assert.Equal(reachesGrain, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
+        Assert.Equal(isActive, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
     }
 
     [Fact]
@@ -144,32 +139,6 @@ public sealed class NodeStoreTests
         await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
         a.Proposers.Attach(new FakeGrains("B") { Works = true });
         Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
-    }
-
-    [Fact]
-    public async Task Before_level_3_a_change_whose_owner_is_lost_is_unknown_and_is_not_proposed_again()
-    {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, grains) = (cluster["A"], new FakeGrains("B"));
-        Attach(cluster, new("B"), grains);
-        var changing = ChangeAsync(a, Set(a));
-        await grains.First.Task.Soon();
-        await cluster.StopAsync("B");
-        Assert.IsType<WriteResult.Unknown>(await changing);
-        Assert.Null(await cluster.GetAsync("A", K.Text));
-    }
-
-    [Fact]
-    public async Task Before_level_3_a_grain_that_throws_leaves_the_change_unknown_unless_the_chosen_entry_has_it()
-    {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
-        var (a, change, failing) = (cluster["A"], Set(cluster["A"]), new FakeGrains("B"));
-        Attach(cluster, new("B") { Works = true }, failing);
-        failing.Answer.SetException(new InvalidOperationException("a bug"));
-        Assert.IsType<WriteResult.Unknown>(await ChangeAsync(a, change));
-        Assert.IsType<WriteResult.Committed>(
-            await a.Operations.Quorum.ChangeAsync(K, change, a.Cluster.Clock.Deadline));
-        Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, change));
     }
 
     [Fact]

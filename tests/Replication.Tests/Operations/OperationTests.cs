@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
-using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;
@@ -62,37 +61,6 @@ public sealed class OperationTests : IDisposable
         Assert.Equal(absent.Entry.Value, await ValueAsync());
     }
 
-    [Theory]
-    [MemberData(nameof(OperationCases.Names), MemberType = typeof(OperationCases))]
-    public async Task Only_what_level_1_knows_is_proposed_at_level_1(string name)
-    {
-        _bench.Level = FeatureLevel.First;
-        var (given, change) = await ArrangeAsync(name);
-        _bench.Forget();
-        var result = await ChangeAsync(change);
-        if (IsOfFirstLevel(change))
-        {
-            Assert.Equal(given.Result, OperationCase.Plain(result));
-            return;
-        }
-        Assert.Contains("needs feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
-        Assert.Empty(_bench.Links[1].Requests);
-    }
-
-    /// <summary>The owner may run an older program, which would end the stream.</summary>
-    [Fact]
-    public async Task A_node_at_level_1_forwards_nothing_newer()
-    {
-        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
-        await cluster.StartAsync("A");
-        cluster["A"].Proposers.Attach(new FakeGrains("B"));
-        foreach (var change in OperationCases.All.Select(found => found.Spelling.Change).Where(c => !IsOfFirstLevel(c)))
-        {
-            var result = await cluster["A"].Store.ChangeAsync(K, change, default);
-            Assert.Contains("needs feature level 2", Assert.IsType<WriteResult.NotApplied>(result).Reason);
-        }
-    }
-
     [Fact]
     public async Task Text_does_not_grow_by_JSON_with_its_quotes()
     {
@@ -128,12 +96,8 @@ public sealed class OperationTests : IDisposable
             EntryCodec.Write(to, Stored());
             var from = new ByteReader(to.Written);
             Assert.Equal(Stored(), EntryCodec.Read(ref from));
-            Assert.True(Stored().Level == FeatureLevel.Times, "It raises the level of a replica that stores it.");
         }
     }
-
-    private static bool IsOfFirstLevel(Change change) =>
-        change is { Kind: <= ChangeKind.Touch, Condition.Kind: <= ConditionKind.Revision };
 
     private Entry Stored() => _bench.Links[0].Store.Read(K)!.Entry!;
 

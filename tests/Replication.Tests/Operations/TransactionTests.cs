@@ -44,24 +44,6 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public async Task A_cluster_that_has_just_formed_waits_for_its_level_and_commits()
-    {
-        await using var cluster = new HostCluster(FeatureLevel.First, "A", "B", "C");
-        foreach (var name in cluster.Disks.Keys) await cluster.StartAsync(name);
-        await cluster.ReadyAsync("A", "B", "C");
-        Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ => [Put(0, 1)]));
-    }
-
-    [Fact]
-    public async Task Below_feature_level_3_nothing_is_locked()
-    {
-        await using var cluster = await HostCluster.AtLevelAsync(FeatureLevel.Times);
-        var refused = Assert.IsType<WriteResult.NotApplied>(await RunAsync(cluster, "A", _ => [Put(0, 1)]));
-        Assert.Contains("feature level 3", refused.Reason, StringComparison.Ordinal);
-        Assert.Empty(cluster.Disks["A"].Scan("", null, 10));
-    }
-
-    [Fact]
     public async Task Past_a_limit_of_bytes_nothing_is_changed_and_no_lock_is_left()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");

@@ -58,7 +58,6 @@ public sealed class GoldenTests
         { Forward(null), "07" + KeyHex + TimeHex },
         { new PeerRequest.News(C, Status), "08" + "03" + StatusHex },
         { PeerRequest.AskCopyPoint.Instance, "09" },
-        { new PeerRequest.Reconfigure(C, Disk), "0A" + "03" + DiskHex },
         { new PeerRequest.Entries([Name, Z]), "1F" + "02" + KeyHex + "017A" },
         { new PeerRequest.Highest(), "20" },
         { new PeerRequest.HandOver(new(3, Second, 7), "z", 300), "21" + "03" + BallotHex + "07" + "017A" + "AC02" },
@@ -168,8 +167,6 @@ public sealed class GoldenTests
         },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
         { new PeerReply.CopyPoint(2, 300, true), "09" + "02" + "AC02" + "01" },
-        { new PeerReply.Reconfigured(null), "0A" + "00" },
-        { new PeerReply.Reconfigured("gone"), "0A" + GoneHex },
         {
             new PeerReply.Digest(3, new("z", 500, 0x0102030405060708, 300)),
             "14" + "03" + "017A" + "F403" + HashHex + "AC02"

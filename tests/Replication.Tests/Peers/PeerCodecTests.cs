@@ -39,7 +39,6 @@ public sealed class PeerCodecTests
             new PeerRequest.Digest(null, "z"),
             new PeerRequest.Digest("a", null),
             PeerRequest.AskCopyPoint.Instance,
-            new PeerRequest.Reconfigure(NodeId.Parse("C"), Guid.NewGuid()),
             new PeerRequest.Protocol(new Request.Prepare(Key.From("k"), 2, Some)),
             new PeerRequest.Forward(Key.From("k"), null, 1_800_000_000_000),
             new PeerRequest.Forward(Key.From("k"), null, 5) { Trace = Parent },
@@ -126,7 +125,7 @@ public sealed class PeerCodecTests
     }
 
     [Fact]
-    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_5_sends_it()
+    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_6_sends_it_below_level_5()
     {
         var reworded = new WriteResult.Unknown("reworded") { IsForgotten = true };
         Assert.Equal(reworded, Assert.IsType<PeerReply.Written>(Through(new PeerReply.Written(reworded))).Result);
@@ -139,7 +138,6 @@ public sealed class PeerCodecTests
             result => new PeerReply.Recalled(new(result, new(7, new(5)))),
         })
         {
-            Assert.Equal(with(released), with(reworded).ForOlderPeer());
             Assert.Equal(with(released with { IsForgotten = true }), Through(with(released)));
         }
     }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -10,7 +9,6 @@ using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -215,21 +213,14 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
     /// <remarks>src/Consensus/Codec/FORMAT.md, Peer requests.</remarks>
     [Fact]
-    public async Task A_request_arrives_with_its_trace_but_at_a_node_of_an_older_version_without()
+    public async Task A_request_arrives_with_its_trace()
     {
         await ConnectAsync();
         _b.Holds = true;
-        await using var old = new PeerLink(
-            NodeId.Parse("B"), _address, new OldTransport(new HttpPeerTransport(NodeId.Parse("B"), _address)),
-            new FakeNode("A") { Level = FeatureLevel.First }, Quick, TimeProvider.System, NullLogger.Instance);
-        old.Start();
-        await Poll.UntilAsync("the second stream is open", () => old.IsReachable);
         var traced = Pull(1) with { Trace = new(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom()) };
         _link.Send(traced, _ => { });
         await Poll.UntilAsync("it arrives", () => _b.Held.Count == 1);
-        old.Send(traced, _ => { });
-        await Poll.UntilAsync("it arrives", () => _b.Held.Count == 2);
-        Assert.Equal([traced, traced with { Trace = null }], _b.Held.Select(held => held.Request));
+        Assert.Equal(traced, Assert.Single(_b.Held).Request);
     }
 
     [Fact]
@@ -315,25 +306,6 @@ public sealed class PeerLinkTests : IAsyncDisposable
     private static PeerRequest.Changes Pull(long since) =>
         new(since, 1) { ConfigurationEpoch = Cluster.ConfigurationEpoch };
 
-    /// <summary>To a server that does not announce anything.</summary>
-    private sealed class OldTransport(IPeerTransport wire) : IPeerTransport
-    {
-        public Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation) =>
-            wire.IntroduceAsync(mine, cancellation);
-
-        public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation) =>
-            new Unannounced(await wire.OpenAsync(sender, cancellation));
-
-        public void Dispose() => wire.Dispose();
-
-        private sealed class Unannounced(IPeerStream stream) : IPeerStream
-        {
-            public PipeReader Input => stream.Input;
-
-            public ValueTask DisposeAsync() => stream.DisposeAsync();
-        }
-    }
-
     private sealed class FakeNode(string name) : ILocalNode
     {
         public bool Holds { get; set; }
@@ -344,7 +316,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
         public FrameIdentity? Identity => FrameIdentity.Of(Cluster);
 
-        public int Level { get; set; } = FeatureLevel.Latest;
+        public int Level => FeatureLevel.Latest;
 
         public Hello Hello => new(
             NodeId.Parse(name), Cluster.Find(NodeId.Parse(name))!.DiskId, "A,B", true, Cluster);

@@ -1,5 +1,4 @@
 using OrleansKv.Backups;
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Support;
@@ -49,13 +48,11 @@ public sealed class SnapshotHostTests
         }
     }
 
-    [Theory]
-    [InlineData(FeatureLevel.Latest, BackupHeader.OfOneInstant)]
-    [InlineData(FeatureLevel.Applications, BackupHeader.WithApplications)]
-    public async Task The_engine_writes_a_backup_key_by_key_while_nodes_run_an_older_program(int level, int format)
+    [Fact]
+    public async Task The_engine_writes_a_backup_of_one_instant_whose_floor_covers_deleted_keys()
     {
         using var folder = new TempFolder();
-        await using var cluster = await HostCluster.AtLevelAsync(level);
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var key in new[] { "_/apps/shop/k", "a", "gone", "gone", "gone" }) await SetAsync(cluster, key, "1");
         var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("A", "gone"));
         using var engine = new StoreEngine(
@@ -65,7 +62,7 @@ public sealed class SnapshotHostTests
             using var writer = new Backups.BackupWriter(folder["backup"]);
             var header = await engine.BackupAsync(
                 Admin with { Application = application }, writer, Guid.Empty, replace: true, default);
-            Assert.Equal((format, keys), (header.Version, (int)header.Totals.Keys));
+            Assert.Equal((BackupHeader.OfOneInstant, keys), (header.Version, (int)header.Totals.Keys));
             Assert.True(header.Totals.HighestRevision >= deleted.Revision);
         }
     }

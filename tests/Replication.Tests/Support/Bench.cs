@@ -38,8 +38,6 @@ internal sealed class Bench : ITermSource, INodeState
 
     public bool IsSwitching => false;
 
-    public int Level { get; set; } = FeatureLevel.Latest;
-
     public long Epoch => Links[0].Store.State.Epoch;
 
     public Quorum Quorum { get; }

@@ -21,10 +21,6 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public bool IsReachable { get; set; } = true;
 
-    public bool TakesRanges { get; set; } = true;
-
-    public bool TakesPages => TakesRanges;
-
     /// <summary>What the clock of the node shows; null: the clock of the test.</summary>
     public Func<ClockReading>? Shows { get; set; }
 
@@ -71,10 +67,11 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Changes m => new PeerReply.Changes(Store.Changes(m.Since, m.Limit)),
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
         PeerRequest.Rows m => ReplicaScan.Rows(Store, new(), m),
-        PeerRequest.Page m => ReplicaPage.Read(Store, Store.Level, new(), m),
+        PeerRequest.Page m => ReplicaPage.Read(Store, new(), m),
         PeerRequest.Count m => ReplicaScan.Count(rows => ReplicaScan.Rows(Store, new(), rows), m),
         PeerRequest.Ballots m => ReplicaScan.Ballots(Store, m.Keys),
         PeerRequest.Heads m => HandoverScan.Heads(Store, m),
+        PeerRequest.Entries m => HandoverScan.Entries(Store, m.Keys),
         PeerRequest.Copy m => HandoverScan.Copy(Store, m),
         PeerRequest.Census m => ReplicaScan.Census(Store, m.Keys.Span),
         PeerRequest.Block m => new SnapshotBlock(Store, m).Read(),

@@ -15,7 +15,7 @@ internal static class ReplicationMutants
             .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
-        .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All,
+        .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All, .. UpgradeMutants.All,
         .. TransactionMutants.ByScenarios,
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
@@ -30,7 +30,7 @@ internal static class ReplicationMutants
         Rare("the time of a dropped id is forgotten", "ARetryIsSlow",
             new(typeof(Batch), "Remember", "Math.Max(sinceTime, dropped)", "before.SinceTime")),
         Rare("catch-up moves on though a record was not fetched", "AFetchIsInterrupted",
-            new(typeof(PeerCatchUp), "FetchAsync", "(newer is null) return false;", "(newer is null) return true;")),
+            new(typeof(PeerCatchUp), "FetchAsync", "refused is null) return false;", "refused is null) return true;")),
         Rare("catch-up moves on though a key was not repaired", "ARepairIsInterrupted",
             new(typeof(PeerCatchUp), "FetchAsync", "if (fetched.Contains(false)) return false;", "")),
         Rare("catch-up asks for system keys in the epoch of the replica", "ARepairIsInterrupted",

@@ -13,8 +13,8 @@ internal static class RetryMutants
 
     public static IEnumerable<Mutant> All =>
     [
-        new("there is no retry log", 20, new Edit(
-            typeof(RetryLogCopy), "IsInUse", ">= FeatureLevel.RetryLog", "< 0"))
+        new("changes ignore the retry log", 20, new Edit(
+            typeof(KeyOperations), "UsesLog", "!key.IsVital", "key.Text.Length < 0"))
         {
             Check = typeof(RetryRun).FullName!,
         },
@@ -70,7 +70,7 @@ internal static class RetryMutants
         Wrong("a key of one list proves the other", "AQuietKeyProvesATransaction",
             new(typeof(Transactions), "Plan", "&& HasNotRun(request.Else, isUntouched)", "")),
         Wrong("every key keeps every returned value", "AReturnedValueStaysWithItsKey",
-            new(typeof(NodeStore), "JoinsReceipts", ">= FeatureLevel.SplitReceipts", "< 0")),
+            new(typeof(Transactions), "WithReceipts", "_ => false", "_ => true")),
         Wrong("a full disk refuses the retry of a committed transaction", "AFullDiskAnswersRetries",
             new(typeof(Coordinator), "RunAsync", "WriteResult.InsufficientStorage or", "")),
         Wrong("a node without grains never turns to the owner", "TransactionsDoNotStarveAPut",

@@ -19,11 +19,6 @@ internal static class ShareMutants
         {
             Theme = "AnApplicationsKeyNeedsNoPrepare",
         },
-        new("a replica can be downgraded after it has promised a whole share", 1, new Edit(
-            typeof(Replication.Replicas.Replica), "LevelOf", "(int)prepare.Scope", "FeatureLevel.First"))
-        {
-            Theme = "AWholeShareRaisesTheLevel",
-        },
         new("the own replica does not promise a share term", 1, new Edit(
             typeof(SharePreparer), "TryPrepareAsync",
             "if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;", ""))
@@ -59,13 +54,7 @@ internal static class ShareMutants
         new("a share term promises nothing for the keys of applications", 2000, new Edit(
             typeof(SharePromises), "Of", "key.IsVital", "key.IsSystem"))
         {
-            Theme = ShareWalk.Upgrade,
-        },
-        new("a share term of an older version begins keys of applications", 20_000, new Edit(
-            typeof(ShareTerm), "OwnerOf", "(request.Scope == ShareScope.NewKeys ? key.IsSystem : key.IsVital)",
-            "key.IsVital"))
-        {
-            Theme = ShareWalk.Upgrade,
+            Theme = ShareWalk.OfApplications,
         },
         new("a whole share promises nothing for a key with a value", 20_000, new Edit(
             typeof(SharePromises), "Of", "(hasValue && !Whole.Contains(owner))", "hasValue")),
@@ -86,30 +75,22 @@ internal static class ShareMutants
         new("a claim ends while its proposer holds the term", 20_000, new Edit(
             typeof(ShareClaim), "Answered", "_isSettled && _isGivenUp", "_isSettled")),
         new("the term of a claim is resumed without a claim", 20_000, new Edit(
-            typeof(Proposer), "Park", "&& Claim is not { IsRepeatable: true }", "")),
+            typeof(Proposer), "Park", "&& Claim is null", "")),
         new("the revision of a row of an older clear epoch is ignored", 100_000, new Edit(
             typeof(ShareClaim), "PromiseOf", "Math.Max(own.Revision,", "Math.Max(state.Floor.Revision,")),
     ];
 
     private static IEnumerable<Mutant> OfNewKeys =>
     [
-        new("a share term promises only absent keys", 20_000, new Edit(
-            typeof(Acceptor), "Promised", "state.Shares.Of(key, hasValue)", "state.Shares.Of(key, row is not null)")),
         new("a share term promises nothing", 2000, new Edit(
             typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
-        new("a share term counts before its peer was examined", 40_000, new Edit(
-            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
         new("a new key is begun twice under a share term", 2000, new Edit(
             typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _claims > 0 ?")),
         new("all new keys of a share have one term", 40_000, new Edit(
             typeof(ShareTerm), "TryClaim", "TermOfKey(++_claims)", "TermOfKey(1)")),
-        new("a term that began a key outlives its deletion", 20_000, new Edit(
-            typeof(Proposer), "Begin", "_ballot.IsClaimed && _chosen is { IsVacant: true }", "_round < 0")),
         new("a share term is used for keys of other shares", 2000, new Edit(
             typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != request.Ballot.Node", "")),
         new("the revision floors of a share term's majority are not asked", 20_000, new Edit(
             typeof(ShareTerm), "Revision", "=> revision", "=> 0")),
-        new("a share term of new keys is used for a key with a row", 2000, new Edit(
-            typeof(ShareClaim), "PromiseOf", "(row is not null && !IsRepeatable) ||", "")),
     ];
 }

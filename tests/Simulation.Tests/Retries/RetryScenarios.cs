@@ -210,7 +210,7 @@ internal static class RetryScenarios
     {
         var (now, full) = (s.World.EarliestClock, RetryLog.Empty);
         var many = Enumerable.Range(1, RetryLog.Capacity).Select(n => new RetryNote((ulong)n, n, (uint)(now / 1000)));
-        foreach (var notes in many.Chunk(RetryLogPage.LargestValue))
+        foreach (var notes in many.Chunk(50_000))
             full = full.After(RetryLogPage.Of(full.Head.Successor(notes, 1, now), full.Version.Revision + 1), now, now);
         foreach (var node in s.World.Nodes) node.Host!.Cluster.RetryLog.Keep(full, 0);
     }
@@ -254,8 +254,9 @@ internal static class RetryScenarios
     {
         var retry = new Idempotency("old").Identify(Counter, Change.Increment(default, 1));
         var now = s.World.EarliestClock;
-        var old =
-            RetryLog.Empty.Head.Rewritten([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)], 1, now, now);
+        var note = RetryLogPage.Appendix([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)]);
+        byte[] bytes = [1, 0, .. note.Bytes.Span]; // the first clear epoch, which has no time
+        var old = new Value(bytes, Value.Binary);
         s.Do(s.A, host => host.Operations.Quorum.ChangeAsync(
             RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Cluster.Clock.Deadline));
         s.Succeed(s.B, Increment("new"), age: 10);

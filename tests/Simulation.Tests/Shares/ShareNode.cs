@@ -59,10 +59,7 @@ internal sealed class ShareNode : ITermSource
     {
         var key = (request as Request.OfKey)?.Key;
         var row = key is { } asked ? Read(asked) : null;
-        // An older version keeps no share promise for a system key.
-        var isExempt = key is { IsSystem: true } && _walk.Scope == ShareScope.NewKeys;
-        var step = Acceptor.On(isExempt ? _state with { Shares = SharePromises.None } : _state, row, request);
-        if (isExempt) step = step with { State = step.State with { Shares = _state.Shares } };
+        var step = Acceptor.On(_state, row, request);
         if (step.State != _state) _lastChange++;
         if (key is { } changed && step.Row != row) Store(changed, (_state, row), (step.State, step.Row));
         _state = step.State;
@@ -163,7 +160,7 @@ internal sealed class ShareNode : ITermSource
         if (Share is { IsDoubted: false } share && share.IsValid(this) && !_walk.Dice.Chance(0.1)) return;
         if (_preparing is not null && _walk.Dice.Chance(0.8)) return;
         Observe(_rows.Values.Select(held => held.Row.Promised).Append(_state.Floor.Ballot).Max());
-        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters) { Scope = _walk.Scope };
+        var request = new Request.PrepareShare(Epoch, NewTerm(), _walk.Voters);
         var (boot, promises) = (Boot, new Dictionary<ShareNode, bool>());
         _preparing = (request, promises);
         foreach (var peer in _walk.Nodes.Where(node => node != this))

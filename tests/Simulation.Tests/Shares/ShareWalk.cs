@@ -9,11 +9,11 @@ namespace OrleansKv.Simulation.Shares;
 /// </summary>
 internal sealed class ShareWalk
 {
-    /// <summary>The theme of feature level 4, where share terms cover only keys without a value.</summary>
+    /// <summary>The theme in which keys are mostly created and deleted.</summary>
     public const string NewKeys = "new-keys";
 
-    /// <summary>The theme with a key of an application, whose nodes go from feature level 3 to 5 (rule R56).</summary>
-    public const string Upgrade = "upgrade";
+    /// <summary>The theme with a key of an application.</summary>
+    public const string OfApplications = "applications";
 
     private const int Steps = 1200;
     private readonly List<Action> _messages = [];
@@ -22,9 +22,6 @@ internal sealed class ShareWalk
     private ulong _ids;
 
     private readonly bool _isTraced;
-
-    /// <summary>The steps from which share terms cover the keys of applications, and all keys.</summary>
-    private readonly (int Applications, int All) _upgradeAt;
 
     // How often what happens. Each walk draws its own: some faults only show where others are rare.
     private readonly double _loss;
@@ -46,13 +43,7 @@ internal sealed class ShareWalk
         (_clears, _crashes) = (Dice.Pick(0, 0.002, 0.01), Dice.Pick(0, 0.002, 0.005));
         Nodes = [.. Enumerable.Range(1, 3).Select(i => new ShareNode(this, new((byte)i)))];
         Keys = [.. SimulatedWorld.KeysOf(2, withSystemKey: false)];
-        if (theme == Upgrade)
-        {
-            Keys = [Keys[0], Applications.Stored("shop", Keys[1])];
-            var first = Dice.Pick(0, Steps / 3, 2 * Steps / 3);
-            _upgradeAt = (first, first + Dice.Pick(0, Steps / 6, Steps));
-        }
-        if (theme == NewKeys) _upgradeAt = (0, Steps);
+        if (theme == OfApplications) Keys = [Keys[0], Applications.Stored("shop", Keys[1])];
         _overwrites = theme == NewKeys ? 0 : Dice.Pick(0, 0.5, 1);
         Remembered = theme is null ? Dice.Pick(1, Limits.AppliedChanges, Limits.AppliedChanges) : Limits.AppliedChanges;
         Voters = NodeSet.Of(Nodes.Select(node => node.Id));
@@ -79,10 +70,6 @@ internal sealed class ShareWalk
 
     /// <summary>In steps.</summary>
     public long Now { get; private set; }
-
-    public ShareScope Scope => Now >= _upgradeAt.All ? ShareScope.AllKeys
-        : Now >= _upgradeAt.Applications ? ShareScope.NewKeysOfApplications
-        : ShareScope.NewKeys;
 
     /// <summary>Proposers that began without a prepare, and those of them that found a value.</summary>
     public (int All, int OfValues) Claims { get; private set; }

@@ -17,12 +17,8 @@ internal static class OwnerScenarios
     public static string? CheckTheme(int seed, string name) =>
         Play(TransactionScript.Plan with { Seed = seed }, All[name]);
 
-    private static Key KeyOf(TransactionScript s, ShellNode owner)
-    {
-        s.Until("all are at the latest level", () =>
-            s.World.Nodes.All(node => node.Host!.Cluster.Node.Level == FeatureLevel.Latest));
-        return Enumerable.Range(0, 99).Select(i => Key.From($"key{i}")).First(key => s.World.OwnerOf(key) == owner);
-    }
+    private static Key KeyOf(TransactionScript s, ShellNode owner) =>
+        Enumerable.Range(0, 99).Select(i => Key.From($"key{i}")).First(key => s.World.OwnerOf(key) == owner);
 
     /// <returns>The node that proposed a put at A.</returns>
     private static NodeId Proposer(TransactionScript s, Key key)

@@ -9,7 +9,7 @@ internal static class ShareScenarios
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
         AnApplicationsKeyNeedsNoPrepare, AnApplicationsKeyOutlastsAClear, AnErasedKeyBeginsAboveItsTombstone,
-        AGuestTakesOverWithItsSecondWrite, NodesThatStopTogetherKeepTheirKeys, AWholeShareRaisesTheLevel,
+        AGuestTakesOverWithItsSecondWrite, NodesThatStopTogetherKeepTheirKeys,
         AKeyWithAValueNeedsNoPrepareAfterARestart, AnOwnerBuildsOnAWriteThatItMissed, ALateAcceptIsRefusedByTheOwner,
         ARivalForOneKeyLeavesTheShareTerm, ASealRenewsTheShareTerm, AClaimOfABusyKeyBeginsWithTheIdentity,
         ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit,
@@ -21,14 +21,9 @@ internal static class ShareScenarios
         {
             Seed = seed,
             HasGrains = false,
-            FromLevel = LevelOf(name),
-            ToLevel = LevelOf(name),
             Timing = TransactionScript.Plan.Timing with { Grace = 2000 },
         },
         All[name]);
-
-    private static int LevelOf(string name) =>
-        name == nameof(AWholeShareRaisesTheLevel) ? FeatureLevel.Times : FeatureLevel.Latest;
 
     /// <summary>Waits for the share terms.</summary>
     private static Key[] KeysOf(TransactionScript s, ShellNode owner)
@@ -87,17 +82,6 @@ internal static class ShareScenarios
         foreach (var node in s.World.Nodes) node.Process!.Run(() => _ = node.Host!.PrepareToStopAsync());
         s.Until("all are stopping", () => s.A.Host!.Owners.Yielding == s.World.Voters);
         Expect((s.B.Id, true), Put(s, key, 1), "a first write");
-    }
-
-    private static void AWholeShareRaisesTheLevel(TransactionScript s)
-    {
-        Expect((s.A.Id, false), Put(s, KeysOf(s, s.A)[0], 1), "a first write below the level");
-        foreach (var scope in (ShareScope[])[ShareScope.NewKeysOfApplications, ShareScope.AllKeys])
-        {
-            var term = new Ballot(999 + (int)scope, s.A.Id, 1, 0);
-            s.Deliver(new Request.PrepareShare(1, term, s.World.Voters) { Scope = scope }, s.B);
-            Expect((int)scope, s.B.Disk.Content.Level, "the level after the promise");
-        }
     }
 
     private static void AKeyWithAValueNeedsNoPrepareAfterARestart(TransactionScript s)

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Storage;
@@ -18,6 +17,9 @@ internal sealed class ShellNode
 
     public NodeId Id { get; }
     public SimulatedDisk Disk { get; }
+
+    /// <summary>Changed only while the node is down.</summary>
+    public Release Release { get; set; } = Release.Today;
 
     /// <summary>Null while it is down.</summary>
     public Process? Process { get; private set; }

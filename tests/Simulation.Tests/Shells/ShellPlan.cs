@@ -23,12 +23,9 @@ internal sealed record ShellPlan(int Seed)
     public ReplicationTiming Timing { get; init; } = new();
 
     /// <summary>
-    /// For an upgrade: the feature level of a new disk. The nodes raise it during the run, one after the other.
+    /// For an upgrade: the feature level of an empty disk, which its node raises before it votes.
     /// </summary>
     public int FromLevel { get; init; } = FeatureLevel.Latest;
-
-    /// <summary>For an upgrade that has not ended: the highest level that the nodes announce.</summary>
-    public int ToLevel { get; init; } = FeatureLevel.Latest;
 
     /// <summary>Every retry says how old it is, so none is applied twice.</summary>
     public bool RetriesHaveAges { get; init; }

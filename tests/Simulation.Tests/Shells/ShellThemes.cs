@@ -51,21 +51,13 @@ internal static class ShellThemes
             ["erased"] = WatchThemes.Erased,
             ["watches"] = WatchThemes.Any,
             ["full-watches"] = plan => WatchThemes.Any(plan) with { FullEvery = 200, LosesDisk = false },
-            ["upgrade"] = Upgrade,
+            ["upgrade"] = plan => Upgrade(plan) with { TroubleAtOnce = true },
             ["upgrade-and-nodes"] = plan => Upgrade(plan.Seed % 3 == 0 ? Replaced(plan) : Changes(plan)),
-            ["unfinished-upgrade"] = UnfinishedUpgrade,
         }.ToFrozenDictionary();
 
     /// <summary>Disks of each older level, which is raised under load and in trouble.</summary>
     private static ShellPlan Upgrade(ShellPlan plan) =>
         plan with { FromLevel = FeatureLevel.First + (plan.Seed % (FeatureLevel.Latest - FeatureLevel.First)) };
-
-    /// <summary>The level stays, as it does while one node still runs the older release.</summary>
-    private static ShellPlan UnfinishedUpgrade(ShellPlan plan)
-    {
-        var old = Upgrade(plan);
-        return old with { ToLevel = old.FromLevel, HasSystemKey = true, List = 0.15, Impostor = 0.2 };
-    }
 
     /// <summary>
     /// Few keys, so that transactions meet. A client repeats only where no node is paused (rule R60).
@@ -148,7 +140,6 @@ internal static class ShellThemes
     internal static ShellPlan Founding(ShellPlan plan) => plan with
     {
         TroubleAtOnce = true,
-        FromLevel = FeatureLevel.First, // where every new cluster begins
         LosesDisk = true,
         CrashEvery = 200,
         RestartAfter = 100,

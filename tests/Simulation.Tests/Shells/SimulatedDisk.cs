@@ -87,12 +87,8 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
         _unsynced = null;
     }
 
-    private static MemoryStore New(ShellWorld world, NodeId node)
-    {
-        var disk = new MemoryStore(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.ActsLarge };
-        disk.Commit(new() { Level = world.Plan.FromLevel });
-        return disk;
-    }
+    private static MemoryStore New(ShellWorld world, NodeId node) =>
+        new(node, world.NewGuid(), world.NewStart()) { Sweeps = world.Plan.ActsLarge, Level = world.Plan.FromLevel };
 
     private void Keep()
     {

@@ -21,8 +21,12 @@ internal sealed class SimulatedWire(
 
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
-        var connection = await world.Network.CallAsync(_self, peer, there => Task.FromResult(there.Accept(_self)));
-        return new OpenStream(connection, process, sender) { Level = world.Plan.ToLevel };
+        var connection = await world.Network.CallAsync(_self, peer, there =>
+            node.Release.IsRefusedBy(peer.Release)
+                ? throw new HttpRequestException("409")
+                : Task.FromResult(there.Accept(_self)));
+        var program = node.Release == Release.Today ? peer.Release.Program : PeerProgram.This;
+        return new OpenStream(connection, process, sender) { Program = program };
     }
 
     public void Dispose()
@@ -42,9 +46,7 @@ internal sealed class SimulatedWire(
 
         public PipeReader Input => _connection.ToClient.Reader;
 
-        public bool TakesShareTerms => true;
-
-        public int Level { get; init; }
+        public required PeerProgram Program { get; init; }
 
         public ValueTask DisposeAsync()
         {
@@ -187,7 +189,9 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
                 if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
-            reply(answer);
+            reply(answer is PeerReply.Heads heads && node.Release.DiskLevel is { } level
+                ? heads with { Level = level }
+                : answer);
         });
     }
 }

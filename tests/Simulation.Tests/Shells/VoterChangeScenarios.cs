@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;
@@ -26,12 +25,19 @@ internal static class VoterChangeScenarios
             ["new-voters-die"] = (1, NewVotersDie),
             ["unfinished-decision"] = (5, UnfinishedDecision),
             ["one-of-two"] = (2, OneOfTwo),
-            ["dead-before-level-3"] = (3, DeadBeforeLevel3),
+            ["dead-before-upgrade"] = (3, DeadBeforeUpgrade),
             ["begun-by-release"] = (3, BegunByRelease),
             ["busy-nodes-leave"] = (3, BusyNodesLeave),
             ["changes-behind-copy"] = (1, FillScenarios.ChangesBehindTheCopy),
             ["same-keys"] = (3, FillScenarios.SameKeysUnderOtherBallots),
             ["equal-digests"] = (3, FillScenarios.EqualDigests),
+            ["among-older-nodes"] = (3, UpgradeScenarios.AmongOlderNodes),
+            ["three-releases"] = (3, UpgradeScenarios.ThreeReleases),
+            ["waits-beside-a-majority"] = (5, UpgradeScenarios.WaitsBesideAMajority),
+            ["beside-previous-release"] = (3, UpgradeScenarios.BesideThePreviousRelease),
+            ["entered-alone"] = (3, UpgradeScenarios.EnteredAlone),
+            ["upgrade-during-change"] = (1, UpgradeScenarios.DuringAChange),
+            ["upgrade-one-of-two"] = (2, UpgradeScenarios.OneOfTwo),
         };
 
     private enum Rivalry
@@ -50,7 +56,6 @@ internal static class VoterChangeScenarios
             Spares = All[name].Voters == 2 ? 0 : 3,
             Keys = 3,
             HasSystemKey = true,
-            FromLevel = name is "dead-before-level-3" or "begun-by-release" ? FeatureLevel.First : FeatureLevel.Latest,
             Timing = new(Operation: 1500, Round: 300, Ping: 50, Suspicion: 400, CatchUp: 100, Grace: 1000),
         };
         var world = new ShellWorld(plan, null);
@@ -299,18 +304,16 @@ internal static class VoterChangeScenarios
     }
 
     /// <summary>
-    /// A dead node keeps the level down, but not its own removal. It learns of that, and remembers it.
+    /// A dead node stops neither an upgrade nor its own removal. It learns of that, and remembers it.
     /// </summary>
-    private static void DeadBeforeLevel3(Stage stage)
+    private static void DeadBeforeUpgrade(Stage stage)
     {
         var key = stage.World.Keys[0];
         stage.Crash("C");
         stage.Write('A', key, 1);
-        stage.Pass(3000);
-        if (stage['A'].Disk.Content.Level != FeatureLevel.First) throw new Violation(null, "the level was raised");
+        UpgradeScenarios.Upgrade(stage, "AB");
         stage.ChangeTo('A', "AB");
-        stage.Until("the level is raised", () => "AB".All(name => stage[name].Disk.Content.Level >= 3));
-        stage.Start("C");
+        UpgradeScenarios.Upgrade(stage, "C");
         stage.Until("C has stored its removal", () => stage['C'].Disk.Content.Loss is not null);
         stage.Crash("ABC");
         stage.Start("C");
@@ -336,7 +339,7 @@ internal static class VoterChangeScenarios
         };
         stage['B'].Disk.Write(new() { Configuration = joining }, null);
         stage['B'].Disk.Sync();
-        stage.Start("ABC");
+        UpgradeScenarios.Upgrade(stage, "ABC");
         stage.UntilVoters("ABC");
         stage.Crash("A");
         stage.Expect('C', key, 1);

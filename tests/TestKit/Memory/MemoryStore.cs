@@ -67,7 +67,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             if (TransactionRules.Earlier(plan, plan.Identity, entries) is { } earlier) return earlier;
             var now = new UnixTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
             var decision = await plan.Decide(TransactionRules.States(entries), now);
-            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision, FeatureLevel.Latest);
+            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision);
             if (LockCodec.WriteRecord(writes) is null) return TransactionPlan.TooMuchWritten;
             lock (_lock)
             {

@@ -31,13 +31,12 @@ public static class TestEngine
             Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, change, cancellationToken);
 
-        public bool HasTransactions => store is MemoryStore;
-
         public TimeSpan Grace => TimeSpan.FromMinutes(10);
 
         public ValueTask<WriteResult> TransactAsync(
             TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
-            (store as MemoryStore)?.TransactAsync(plan) ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);
+            (store as MemoryStore ?? (store as HookedStore)?.Inner)?.TransactAsync(plan)
+            ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);
 
         public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
             store.ClearAsync(revisionFloor, cancellationToken);

@@ -9,11 +9,8 @@ namespace OrleansKv;
 /// </summary>
 internal static partial class ReleasedTexts
 {
-    /// <summary>Between peers below feature level 5, this reason marks an unknown outcome as forgotten.</summary>
+    /// <summary>A node of 0.6 whose disk is below feature level 5 marks a forgotten outcome by this reason.</summary>
     private const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
-
-    public static WriteResult ForOlderPeer(WriteResult result) =>
-        result is WriteResult.Unknown { IsForgotten: true } ? new WriteResult.Unknown(Forgotten) : result;
 
     public static WriteResult FromOlderPeer(WriteResult result) =>
         result is WriteResult.Unknown(Forgotten) unknown ? unknown with { IsForgotten = true } : result;

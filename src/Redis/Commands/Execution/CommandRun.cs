@@ -36,7 +36,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         RespReply unknown;
         try
         {
-            var waits = run._written.Count is > 0 and <= FewKeys && run._node.Engine.HasTransactions;
+            var waits = run._written.Count is > 0 and <= FewKeys;
             var ended = await run.CommitAsync(waits ? Sharing.Usual : Sharing.Optional);
             if (ended.Value is not WriteResult.Unknown(var reason))
                 return ended.Value is WriteResult.Committed ? run.Replies : null;
@@ -69,7 +69,6 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         if (_keys is [var key] && calls[0].Queued is not { Watched.Count: > 0 })
             return await _node.Editor.EditAsync(
                 _caller, key, draft => Apply([draft], []), _written.Count > 0, isSlow: sharing == Sharing.Alone);
-        if (sharing == Sharing.Optional && !engine.HasTransactions) return new WriteResult.NotApplied("");
         HashSet<int> written = [.. _keys.Index().Where(one => _written.Contains(one.Item)).Select(one => one.Index)];
         return await engine.EditTogetherAsync(_caller, _keys, written, (drafts, versions) =>
         {

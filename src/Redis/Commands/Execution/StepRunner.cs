@@ -11,7 +11,6 @@ internal static class StepRunner
     {
         { Step: { } step, Combine: null } => RunAsync(call, 0, step(call, 0)),
         { Combine: not null } when call.Keys.Length == 1 => RunEachAsync(call),
-        { Combine: not null } when !call.Node.Engine.HasTransactions && MaySplit(call) => SplitAsync(call),
         _ => RunTogetherAsync(call),
     };
 

@@ -21,7 +21,7 @@ public sealed record ClusterContext
         StoreTime = new(time, Replicas);
         Refusals = new(Self, node, Replicas);
         Policies = new(Replicas, time);
-        RetryLog = new(node, terms, Clock, StoreTime, Pauses, timing);
+        RetryLog = new(terms, Clock, StoreTime, Pauses, timing);
     }
 
     public NodeId Self { get; }

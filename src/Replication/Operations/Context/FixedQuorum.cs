@@ -14,9 +14,9 @@ internal sealed class FixedQuorum(ITermSource terms, INodeState node, Quorum quo
 
     public bool IsOutside => node.IsOutside;
 
-    public bool IsSwitching => false;
+    public bool AwaitsUpgrade => node.AwaitsUpgrade;
 
-    public int Level => node.Level;
+    public bool IsSwitching => false;
 
     /// <summary>Its requests fail once the replicas have left the configuration of the quorum (rule R45).</summary>
     public static ClusterContext Of(ClusterContext cluster, Quorum quorum)

@@ -11,13 +11,15 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 
     /// <summary>This node must not propose.</summary>
     public WriteResult.NotApplied? NoVote =>
-        node.HasVote ? null : NotAMember ?? new($"{self} is starting, or its disk has no vote.");
+        node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote.");
 
     /// <summary>This node serves nothing, not even from its own replica.</summary>
-    public WriteResult.NotApplied? NotAMember =>
-        node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.") : null;
+    public WriteResult.NotApplied? NotServing =>
+        node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.")
+        : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: its status says what to do.")
+        : null;
 
-    public WriteResult.NotApplied NoMajority => new($"{self} reaches no majority of the replicas.");
+    public WriteResult.NotApplied NoMajority => NotServing ?? new($"{self} reaches no majority of the replicas.");
 
     /// <summary>A value cannot be stored on a majority, as far as this node knows.</summary>
     public WriteResult.InsufficientStorage? NoRoom

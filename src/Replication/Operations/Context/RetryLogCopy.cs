@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -9,8 +8,7 @@ namespace OrleansKv.Replication.Operations;
 /// looks at the copy.
 /// </summary>
 internal sealed class RetryLogCopy(
-    INodeState node, ITermSource terms, OperationClock clock, StoreTime storeTime, PauseDetector pauses,
-    ReplicationTiming timing)
+    ITermSource terms, OperationClock clock, StoreTime storeTime, PauseDetector pauses, ReplicationTiming timing)
 {
     /// <summary>
     /// In milliseconds: the longest time that a request may take from its client to this node, and a second by which
@@ -23,8 +21,6 @@ internal sealed class RetryLogCopy(
     private volatile Copy _copy = new(RetryLog.Empty, null);
     private long _refused;
 
-    public bool IsInUse => node.Level >= FeatureLevel.RetryLog;
-
     /// <summary>The newest version that this node has read, however long ago.</summary>
     public RetryLog Last => _copy.Log;
 
@@ -34,12 +30,7 @@ internal sealed class RetryLogCopy(
     public RetryLog? Current =>
         _copy is (var log, { } readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
 
-    public bool LacksClear => IsInUse && Last.Version.Epoch < terms.Epoch;
-
-    /// <summary>Whether notes are appended (rule R124). Another node may have reached that level first.</summary>
-    public bool IsSegmented => node.Level >= FeatureLevel.RetrySegments || Last.Head.IsSegmented;
-
-    public int Capacity => IsSegmented ? RetryLog.Capacity : RetryLogPage.LargestValue;
+    public bool LacksClear => Last.Version.Epoch < terms.Epoch;
 
     public int Count => Last.CountAt(storeTime.Median.Earliest);
 
@@ -47,9 +38,9 @@ internal sealed class RetryLogCopy(
     public long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>A warning for the status and the log; null while at least half of the room is free.</summary>
-    public string? Problem => Count is var count && count > Math.Min(Capacity, RetryLog.BulkCapacity) / 2
+    public string? Problem => Count is var count && count > RetryLog.BulkCapacity / 2
         ? $"clients have retried {count:N0} changes within five minutes, and from "
-            + $"{Math.Min(Capacity, RetryLog.BulkCapacity):N0} on retries are refused"
+            + $"{RetryLog.BulkCapacity:N0} on retries are refused"
         : null;
 
     /// <summary>
@@ -92,7 +83,6 @@ internal sealed class RetryLogCopy(
     public Change WithSentAfter(Change change)
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
-        if (node.Level < FeatureLevel.Times) return change with { FirstSentAfter = UnixTime.None };
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
         // The ids of an entry are lost with its tombstone, which is erased when it is that old.
         var now = storeTime.Median.Earliest;

@@ -100,7 +100,7 @@ internal sealed class KeyHistories(
     /// <returns>Null if no majority answered in time.</returns>
     private async Task<ProvenEntry?> VisibleAsync(Key key, Deadline deadline)
     {
-        while (!cluster.Clock.IsPast(deadline) && !FeatureLevel.Hides(cluster.Node.Level, key))
+        while (!cluster.Clock.IsPast(deadline))
         {
             var read = await ChosenAsync();
             if (read?.Entry is { Lock: not null } locked)

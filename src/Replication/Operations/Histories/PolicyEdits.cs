@@ -1,18 +1,13 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
 internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here, HiddenRevisions hidden)
 {
-    /// <summary>Milliseconds between two looks at the feature level, or at the reports of the peers.</summary>
+    /// <summary>Milliseconds between two looks at the reports of the peers.</summary>
     private const int Pause = 20;
 
     /// <summary>The monotonic clocks of two machines may run at different speeds.</summary>
     private static readonly TimeSpan LongestLease = PolicyCopy.Lease * 1.1;
-
-    private static readonly WriteResult OlderProgram = new WriteResult.NotApplied(
-        "Histories need feature level 5, which begins once all nodes are up and run 0.6 or later: finish the upgrade.");
 
     private static readonly WriteResult TooMany = new WriteResult.TooLong(
         $"A cluster has at most {Limits.HistoryPolicies} history policies: end some, or use a shorter prefix.");
@@ -22,12 +17,6 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here,
     public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
-        // A new cluster raises its level within moments.
-        for (var end = cluster.Clock.Deadline; cluster.Node.Level < FeatureLevel.Histories;)
-        {
-            if (cluster.Clock.IsPast(end)) return OlderProgram;
-            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
-        }
         var configuration = cluster.Terms.ConfigurationEpoch;
         var result = await WriteAsync(edit, abandoned);
         if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;

@@ -26,9 +26,6 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
     private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
 
-    private static readonly ListResult NotBackward = new(
-        [], null, "Keys can be listed backward once a majority of the nodes runs a newer program.");
-
     internal QuorumScan Scan { get; } = new(cluster);
 
     /// <summary>
@@ -38,7 +35,6 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// </summary>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
-        if (query.Descending && Scan.NeedsOlderProgram) return NotBackward;
         var page = new Page(query, enough: cluster.Clock.Now + (cluster.Timing.Operation / 2));
         var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
         var deadline = cluster.Clock.Deadline;

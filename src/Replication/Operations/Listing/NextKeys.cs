@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -66,7 +65,7 @@ internal sealed class NextKeys(
     private async Task<Key?> AskAsync(KeySelection keys)
     {
         var nodes = cluster.Replicas.Links
-            .Where(link => link is { IsVoting: true, TakesRanges: true, IsFilling: false })
+            .Where(link => link is { IsVoting: true, IsFilling: false })
             .ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
         if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);

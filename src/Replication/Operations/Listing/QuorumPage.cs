@@ -20,7 +20,7 @@ internal static class QuorumPage
 
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <param name="bytes">Each replica also stops once its page has this size.</param>
-    /// <returns>Null if no majority in one clear epoch has answered, or knows such pages: ask for keys alone.</returns>
+    /// <returns>Null if no majority in one clear epoch has answered: ask for keys alone.</returns>
     public static async Task<CandidatePage?> TryReadAsync(
         ClusterContext cluster, KeySelection keys, int values, int bytes)
     {
@@ -66,7 +66,7 @@ internal static class QuorumPage
     /// <returns>Null if no majority has the same census without a lock: count page by page.</returns>
     public static async Task<long?> TryCountAllAsync(ClusterContext cluster, KeySelection keys)
     {
-        if (cluster.Node.Level < FeatureLevel.Censuses || keys.ShowsSystem) return null;
+        if (keys.ShowsSystem) return null;
         var ask = new PeerRequest.Census(keys);
         for (var tries = 0; tries < CensusTries; tries++)
         {

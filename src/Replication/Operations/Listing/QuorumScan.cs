@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations;
@@ -8,12 +7,6 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
 internal sealed class QuorumScan(ClusterContext cluster)
 {
-    /// <summary>Only with the help of a node that runs an older program is there a majority.</summary>
-    public bool NeedsOlderProgram =>
-        cluster.Replicas.Links.Any(link => link is { IsReachable: true, TakesRanges: false })
-        && !cluster.Replicas.Quorum.IsMet(
-            cluster.Replicas.Where(link => link is { IsVoting: true, TakesRanges: true }));
-
     /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <returns>Null if no majority answered in time.</returns>
@@ -24,9 +17,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
         // A new configuration ends every round, and the peers may have it before this node knows.
         for (var deadline = cluster.Clock.Deadline; ;)
         {
-            pages = NeedsOlderProgram
-                ? await AskOlderAsync(keys, values, deadline)
-                : await AskAsync(keys, values, deadline);
+            pages = await AskAsync(keys, values, deadline);
             if (pages is not null) break;
             if (!await cluster.Replicas.AwaitMajorityAsync(deadline)) return null;
         }
@@ -73,7 +64,6 @@ internal sealed class QuorumScan(ClusterContext cluster)
     public async Task<(HashSet<Key> Absent, HashSet<Key> Histories)> ProveAbsentAsync(IEnumerable<Key> keys)
     {
         HashSet<Key> absent = [], histories = [];
-        if (NeedsOlderProgram) return (absent, histories);
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
             var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
@@ -101,24 +91,6 @@ internal sealed class QuorumScan(ClusterContext cluster)
         if (pages is null) return null;
         var epoch = pages.Max(page => page.Epoch);
         return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(cluster, epoch) ? pages : null;
-    }
-
-    /// <summary>Older programs name all their rows after a key, and only in ascending order.</summary>
-    private async Task<IReadOnlyList<PeerReply.Rows>?> AskOlderAsync(KeySelection keys, int values, Deadline deadline)
-    {
-        if (keys.Descending) return null;
-        var (span, limit) = (keys.Span, Math.Max(values, DeletedRuns.LongestRun));
-        var after = Key.TryCreateAny(span.From, out var first, out _) || span.From == "" ? span.From : span.From[..^1];
-        var ask = new PeerRequest.Scan(keys.ShowsSystem ? Key.SystemPrefix : "", after == "" ? null : after, limit)
-        {
-            ConfigurationEpoch = cluster.Terms.ConfigurationEpoch,
-        };
-        var pages = await Majority.AskAsync(cluster, ask, reply => (reply as PeerReply.Scan)?.Keys, deadline);
-        Key[] skipped =
-            first.Text is not null && (keys.ShowsSystem || Key.TryCreate(first.Text, out _, out _)) ? [first] : [];
-        return pages?.Select(page => new PeerReply.Rows(
-            0, [.. skipped.Concat(page).Select(key => new ScannedKey(key, HasValue: false))],
-            page.Count < limit ? null : KeySpan.Above(page[^1].Text))).ToList();
     }
 }
 

@@ -7,8 +7,7 @@ namespace OrleansKv.Replication.Operations;
 /// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
 /// it was not makes another dispatch.
 /// </summary>
-internal sealed class ChangeDispatches(
-    ClusterContext cluster, KeyOwners owners, Forwarding forwarding, QuorumOperations quorum)
+internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners, Forwarding forwarding)
 {
     /// <summary>
     /// How far a fence lies above the highest counter that a proposer has reported. Each time that the terms of the
@@ -27,7 +26,7 @@ internal sealed class ChangeDispatches(
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
         // If this fails, as it may at a node without a vote, the proposer of the key tries too.
-        if (change.IsRetry && cluster.RetryLog.IsInUse && !key.IsVital) await NoteAsync([change], deadline);
+        if (change.IsRetry && !key.IsVital) await NoteAsync([change], deadline);
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
         while (true)
         {
@@ -53,21 +52,17 @@ internal sealed class ChangeDispatches(
     public ValueTask<RetryLog?> NoteAsync(ReadOnlySpan<Change> changes, Deadline deadline) =>
         cluster.GetRetryLogAsync(changes, [], deadline, _route ??= RunAsync);
 
-    private Change WithFence(Change change, long epoch) => cluster.Node.Level < FeatureLevel.Fences
-        ? change
-        : change with
-        {
-            Fence =
-                new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest))),
-        };
+    private Change WithFence(Change change, long epoch) => change with
+    {
+        Fence = new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest))),
+    };
 
     /// <summary>
     /// If a client's retry is forgotten, that may concern an attempt at another node (rule R60), or one that was
     /// applied and has lost the value that it returned (rule R18).
     /// </summary>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
-        || (change is { Fence: not null, IsRetry: false }
-            && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
+        || (!change.IsRetry && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
     /// <summary>Ends a dispatch whose outcome is unknown, and finds out what became of it (rule R69).</summary>
     /// <returns>
@@ -75,8 +70,7 @@ internal sealed class ChangeDispatches(
     /// </returns>
     private async Task<(WriteResult, NodeSet)> SettleAsync(Doubt doubt, NodeSet failed, Deadline deadline)
     {
-        if (doubt.Change.Fence is not { } fence)
-            return (await quorum.TryFindAsync(doubt.Key, doubt.Change) ?? (WriteResult)doubt.Unknown, failed);
+        var fence = doubt.Change.Fence!;
         if (doubt.Unknown.IsForgotten && await IsNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
@@ -113,8 +107,8 @@ internal sealed class ChangeDispatches(
     }
 
     /// <summary>Whether the owner has judged the change as a retry, which this node could not know (R105).</summary>
-    private async Task<bool> IsNotedAsync(Change change, Deadline deadline) => cluster.RetryLog.IsInUse
-        && await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
+    private async Task<bool> IsNotedAsync(Change change, Deadline deadline) =>
+        await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>

@@ -69,14 +69,8 @@ internal sealed class Forwarding(
             : result;
     }
 
-    /// <summary>No key has a history while a voter runs an older program, so the owner can do without these.</summary>
-    private Change KnownTo(NodeId owner, Change change) =>
-        change.ConcernsHistory && links.Find(owner) is { Level: > 0 and < FeatureLevel.Histories }
-            ? change with { DropsHistory = HistoryCut.None, IsRestore = false, SavedHistory = default }
-            : change;
-
     private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
-        await SendAsync(owner, new PeerRequest.Forward(key, KnownTo(owner, change), 0), deadline).OffScheduler() switch
+        await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
         {
             null => await here.ChangeAsync(key, change, deadline),
             PeerReply.Written written => written.Result,

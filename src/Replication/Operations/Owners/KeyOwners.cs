@@ -29,8 +29,6 @@ public sealed class KeyOwners
             var voters = members - Yielding;
             // Embedded nodes that stop together still write the last states of their grains, under their share terms.
             if (voters.IsEmpty && silos.IsEmpty) return members;
-            // Releases of these levels ignore the membership, and all nodes must choose the same owner.
-            if (_cluster.Node.Level is >= FeatureLevel.Fences and < FeatureLevel.SiloOwners) return voters;
             return (voters & silos) is { IsEmpty: false } withSilos ? withSilos : voters;
         }
     }
@@ -76,8 +74,6 @@ public sealed class KeyOwners
     /// <param name="failed">Peers that are not asked again.</param>
     public NodeId OwnerOf(Key key, NodeSet failed = default)
     {
-        // Without a fence, one more node on the way would be one more cause of unknown outcomes.
-        if (_cluster.Node.Level < FeatureLevel.Fences && _local.Grains is null) return _cluster.Self;
         Span<NodeId> reached = stackalloc NodeId[NodeId.Last];
         var (count, eligible) = (0, Eligible);
         if (_cluster.Node.HasVote && eligible.Contains(_cluster.Self)) reached[count++] = _cluster.Self;

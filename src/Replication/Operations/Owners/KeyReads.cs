@@ -14,12 +14,9 @@ namespace OrleansKv.Replication.Operations;
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, Forwarding forwarding)
 {
-    private static readonly ReadResult Hidden = new ReadResult.Unavailable(KeyProposer.NoLegacyKeys.Reason);
-
     /// <summary>A client's get.</summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        if (FeatureLevel.Hides(cluster.Node.Level, key)) return Hidden;
         var read = await AskAsync(key, deadline).OffScheduler();
         cluster.Rounds.CountGet(read is { IsByGrain: true });
         return await here.ResultAsync(key, read, deadline) ?? await forwarding.ReadAsync(key, deadline);
@@ -28,7 +25,6 @@ internal sealed class KeyReads(
     /// <summary>Reads a key of a listing, without its grain unless the replicas disagree.</summary>
     public async Task<ReadResult> ReadListedAsync(Key key)
     {
-        if (FeatureLevel.Hides(cluster.Node.Level, key)) return Hidden;
         var deadline = cluster.Clock.Deadline;
         return await here.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
             ?? await forwarding.ReadAsync(key, deadline);
@@ -46,8 +42,7 @@ internal sealed class KeyReads(
     /// <summary>The round of a get: the chosen entry, whatever its lock and its expiry; null without proof.</summary>
     public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
     {
-        if (cluster.Node.Level < FeatureLevel.GrainReads || owners.ActiveSilos.IsEmpty)
-            return QuorumRead.RunAsync(cluster, key, deadline);
+        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline);
         var owner = owners.OwnerOf(key);
         if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner);
         if (local.Grains is not { } grains || ActiveHome(grains, key) is not { } home)

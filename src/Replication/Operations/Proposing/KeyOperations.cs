@@ -12,13 +12,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
     {
-        if (FeatureLevel.Refusal(cluster.Node.Level, change) is { } tooEarly) return tooEarly;
-        if (change.TimeToLive != TimeSpan.Zero || IsTimed(change))
-        {
-            if (await cluster.WaitForClocksAsync(deadline) is not { } now)
-                return cluster.Refusals.Explain(ClocksUnknown);
-            change = Stamped(change, now).ExpiringFrom(new(now));
-        }
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
+        change = Stamped(change, now).ExpiringFrom(new(now));
         if (await cluster.WithPolicyAsync(key, change, deadline) is not { } covered) return cluster.Refusals.Unanswered;
         change = covered;
         var usesLog = UsesLog(key, change);
@@ -118,8 +113,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     }
 
     /// <summary>A change that names a revision cannot be applied twice, and no client changes a vital key.</summary>
-    private bool UsesLog(Key key, Change change) => cluster.RetryLog.IsInUse && !key.IsVital
-        && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
+    private static bool UsesLog(Key key, Change change) =>
+        !key.IsVital && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
 
     /// <summary>A change that cannot be applied now still gets the result of an earlier attempt (rule R109).</summary>
     private async Task<WriteResult?> FindAsync(Key key, Change change, Deadline deadline) =>
@@ -127,11 +122,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
             : cluster.Refusals.Unanswered;
 
-    /// <summary>Whether the id of the change is recorded with a time.</summary>
-    private bool IsTimed(Change change) => change.Fence is not null || cluster.Node.Level >= FeatureLevel.Times;
-
     /// <summary>Notes that the change has been sent by now (rule R60).</summary>
-    private Change Stamped(Change change, long now) => IsTimed(change) ? change with { LastSentBy = new(now) } : change;
+    private static Change Stamped(Change change, long now) => change with { LastSentBy = new(now) };
 
     /// <summary>
     /// Handles a condition that was judged on an overdue entry: the entry expires first, then the condition is judged

@@ -12,10 +12,6 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class KeyProposer : IProposer, IDisposable
 {
-    internal static readonly WriteResult.NotApplied NoLegacyKeys = new(
-        "Keys that begin with '_/' need feature level 2, which begins once all nodes are up and run a program that "
-        + "knows it.");
-
     private readonly Key _key;
     private readonly ClusterContext _cluster;
     private readonly InitialTerm? _initialTerm;
@@ -108,7 +104,6 @@ public sealed class KeyProposer : IProposer, IDisposable
     private WriteResult? RefusalOf(ProposerCall call)
     {
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
-        if (FeatureLevel.Hides(_cluster.Node.Level, _key)) return NoLegacyKeys;
         var needsRoom = call.Change is { IsDelete: false } or { SavedHistory.IsEmpty: false }
             || call.Step is LockStep.Take;
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;

@@ -28,7 +28,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             // From then on no retry is applied in an older epoch, so the next version has all of those (rule R106).
             if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(cluster, need.Epoch)) break;
             if (await cluster.WaitForClocksAsync(_deadline) is not { } latest) break;
-            var notes = log.NotesFor(retries, cluster.RetryLog.Capacity, cluster.StoreTime.Median.Earliest, latest);
+            var notes = log.NotesFor(retries, cluster.StoreTime.Median.Earliest, latest);
             if (notes.Count == 0 && log.Version.Epoch >= need.Epoch) return log;
             var result = await WriteAsync(log.Head, notes, latest);
             if (result is not (WriteResult.Committed or WriteResult.ConditionFailed or WriteResult.TooLong
@@ -43,9 +43,6 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// </summary>
     private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long latest)
     {
-        if (!cluster.RetryLog.IsSegmented)
-            return await ReplaceAsync(head,
-                head.Rewritten(notes, need.Epoch, cluster.StoreTime.Median.Earliest, latest));
         var isLong = head.Count >= RetryLogPage.HeadNotes && head.Previous == (_previous ?? head.Previous);
         var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= latest;
         _previous = head.Previous;

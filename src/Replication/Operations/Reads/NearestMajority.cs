@@ -25,11 +25,11 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
 
     public Quorum Quorum { get; } = cluster.Replicas.Quorum;
 
-    /// <returns>This replica's answer comes first. Null if no majority knows the request, or answers in time.</returns>
+    /// <returns>This replica's answer comes first. Null if no majority answers in time.</returns>
     public async Task<(NodeId From, T Answer)[]?> AskAsync()
     {
         var turn = (int)(cluster.Clock.Now / 1000 % 64); // the peers share the load
-        if (cluster.Replicas.SmallestQuorum(Quorum, link => link.TakesPages, turn) is not { } nearest) return null;
+        if (cluster.Replicas.SmallestQuorum(Quorum, _ => true, turn) is not { } nearest) return null;
         using var hedge = After(patience, AskOthersIfNeeded);
         using var limit = After(cluster.Timing.Round, () => _majority.TrySetResult(false));
         Ask(nearest, first);

@@ -60,8 +60,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private async Task<MergedPage?> TryReadBlockAsync(KeySelection keys, int limit)
     {
         var links = cluster.Replicas.Links.Where(link => holders.Contains(link.Node)).ToArray();
-        if (cluster.Node.Level < FeatureLevel.BackupBlocks || _nodes[0] != cluster.Self || links.Length < _nodes.Length)
-            return null;
+        if (_nodes[0] != cluster.Self || links.Length < _nodes.Length) return null;
         var ask = new PeerRequest.Block(keys, limit, cut);
         var others = links.Skip(1).Select(link => link.AskAsync(ask, cluster)).ToArray();
         var replies = await Task.WhenAll([links[0].AskAsync(ask with { WithRecords = true }, cluster), .. others]);

@@ -18,9 +18,6 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <summary>In milliseconds: a page that took longer has waited, and not worked.</summary>
     private const int LongestYield = 200;
 
-    private const string OlderProgram =
-        "Snapshots need feature level 3, which begins once all nodes are up and run a program that knows it.";
-
     private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
 
     public CutChain Chain { get; } = new(cluster, replica);
@@ -82,16 +79,12 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
             cancellation.ThrowIfCancellationRequested();
             if (!await MayServeAsync()) return default;
             var (start, problem) = await TryCutAsync();
-            // A cluster of new programs raises its level within moments; otherwise waiting is of no use.
-            var isOld = cluster.Node.Level < FeatureLevel.Snapshots
-                && !cluster.Replicas.Links.All(link => link.TakesPages);
-            if (start is not null || isOld || cluster.Clock.IsPast(deadline)) return (start, problem);
+            if (start is not null || cluster.Clock.IsPast(deadline)) return (start, problem);
         }
     }
 
     private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync()
     {
-        if (cluster.Node.Level < FeatureLevel.Snapshots) return (null, OlderProgram);
         var (quorum, turn) = (cluster.Replicas.Quorum, cluster.Seeds.Next());
         var chain = cluster.Replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
             ?? cluster.Replicas.SmallestQuorum(quorum, _ => true, turn);

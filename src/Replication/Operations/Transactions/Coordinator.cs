@@ -47,7 +47,6 @@ internal sealed class Coordinator(
     /// <returns>Null once the retries among them are in the retry log (rule R104).</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
     {
-        if (!cluster.RetryLog.IsInUse) return null;
         // The copy is made current before the keys are locked, so that others do not wait for that.
         if (!requests.Any(request => request.IsRetry))
             return await cluster.GetRetryLogAsync([], [], deadline) is null ? cluster.Refusals.Unanswered : null;
@@ -76,8 +75,7 @@ internal sealed class Coordinator(
         ? Task.FromResult<WriteResult?>(null)
         : Queue.RunAsync(new(plan, stamp, deadline)
         {
-            IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0
-                || cluster.Node.Level < FeatureLevel.Groups,
+            IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0,
         });
 
     private async Task ExecuteAsync(TransactionGroup group)

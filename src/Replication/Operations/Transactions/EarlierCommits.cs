@@ -14,14 +14,10 @@ internal static class EarlierCommits
         Deadline deadline)
     {
         if (!plan.MayBeRetried) return (null, stamp);
-        var requests = plan.Requests;
-        if (cluster.RetryLog.IsInUse)
-        {
-            if (await cluster.GetRetryLogAsync([], entries, deadline) is not { } log)
-                return (cluster.Refusals.Unanswered, stamp);
-            stamp = cluster.RetryLog.LookUp(log, stamp);
-            requests = [.. requests.Select(request => cluster.RetryLog.LookUp(log, request))];
-        }
+        if (await cluster.GetRetryLogAsync([], entries, deadline) is not { } log)
+            return (cluster.Refusals.Unanswered, stamp);
+        stamp = cluster.RetryLog.LookUp(log, stamp);
+        Change[] requests = [.. plan.Requests.Select(request => cluster.RetryLog.LookUp(log, request))];
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
         var isDropped = earlier is null && stamp.Fingerprint != 0

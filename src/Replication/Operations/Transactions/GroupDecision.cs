@@ -12,8 +12,6 @@ namespace OrleansKv.Replication.Operations;
 internal sealed class GroupDecision(
     ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
 {
-    private readonly int _level = cluster.Node.Level;
-
     /// <summary>The encoded writes of the first member that has any, while no other has.</summary>
     private Value? _record = SlotState.Empty;
 
@@ -70,8 +68,8 @@ internal sealed class GroupDecision(
         if (cluster.StoreTime.Median is not { IsKnown: true, Latest: var now }) return null;
 
         var decision = await plan.Decide(states, new(now));
-        var writes = TransactionRules.Writes(plan, stamp, entries, decision, _level, PolicyOf);
-        if (LockCodec.WriteRecord(writes, _level) is not { } record)
+        var writes = TransactionRules.Writes(plan, stamp, entries, decision, PolicyOf);
+        if (LockCodec.WriteRecord(writes) is not { } record)
             return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
         if (Writes.Count > 0 && _bytes + record.Bytes.Length > Limits.ValueBytes) return null;
         if (writes.Count > 0) (_record, _bytes) = (Writes.Count == 0 ? record : null, _bytes + record.Bytes.Length);

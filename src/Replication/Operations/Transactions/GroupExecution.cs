@@ -154,7 +154,7 @@ internal sealed class GroupExecution(
         var isUnderWay = !locking.IsCompleted;
         var release = new LockStep.Release(slot.Execution, write)
         {
-            CanWait = group.IsIsolated && cluster.Node.Level >= FeatureLevel.AcceptHints,
+            CanWait = group.IsIsolated,
         };
         var released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
         if (isUnderWay && (await locking).Result is WriteResult.Committed)

@@ -81,7 +81,7 @@ public static class TransactionRules
     /// </summary>
     /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
     internal static Dictionary<Key, LockedWrite> Writes(
-        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision, int level,
+        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision,
         Func<Key, HistoryRule?>? policyOf = null)
     {
         var updates = decision.Updates;
@@ -93,7 +93,7 @@ public static class TransactionRules
         var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
             ? -1
             : updates.MinBy(update => update.Value?.Bytes.Length ?? 0).Index;
-        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes, level) is not null
+        return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null
             ? writes : With(null, -1);
 
         Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(

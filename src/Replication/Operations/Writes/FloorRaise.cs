@@ -23,15 +23,11 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     /// <summary>The name of an application begins with a letter or a digit.</summary>
     private const string AfterApplications = Applications.Prefix + "~";
 
-    private const string OlderProgram =
-        "Raising the floor needs feature level 3, which begins once all nodes are up and run a program that knows it.";
-
     private readonly bool _isOfApplication = Applications.Contain(prefix);
 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
     public async Task<FloorStep> RunAsync(string? cursor, CancellationToken cancellation)
     {
-        if (cluster.Node.Level < FeatureLevel.Handovers) return new(null, OlderProgram);
         for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
         {
             if (await TryAsync(cursor).WaitAsync(cancellation) is { } page)

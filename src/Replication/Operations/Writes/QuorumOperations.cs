@@ -46,7 +46,7 @@ public sealed class QuorumOperations
     public Task<ReadResult> ReadByProposingAsync(Key key, Deadline deadline) => Operations.ReadAsync(key, deadline);
 
     /// <summary>What this node's replica holds. It may be stale, or never be chosen.</summary>
-    internal ReadResult ReadLocal(Key key) => _cluster.Refusals.NotAMember is { } outside
+    internal ReadResult ReadLocal(Key key) => _cluster.Refusals.NotServing is { } outside
         ? new ReadResult.Unavailable(outside.Reason)
         : _replica.TryRead(_ => KeyOperations.ResultOf(_replica.ReadLocal(key), confirmed: false)) ?? DiskFailed;
 
@@ -98,30 +98,6 @@ public sealed class QuorumOperations
         _cluster.Refusals.NoVote is { } noVote
             ? Task.FromResult<WriteResult>(noVote)
             : _clearing.RunAsync(revisionFloor, epoch, deadline);
-
-    /// <summary>
-    /// The recorded result of a change that was sent and not answered, from the chosen entry. Null if it is not
-    /// there, which proves nothing.
-    /// </summary>
-    public async Task<WriteResult.Committed?> FindAsync(Key key, Change change) =>
-        (await TryReadEntryAsync(key))?.Entry?.Find(change.Id) is { } applied
-        && change.IsRequestOf(applied)
-            ? applied.Result
-            : null;
-
-    /// <summary><see cref="FindAsync"/>, for at most one round; null if it takes longer.</summary>
-    public async Task<WriteResult.Committed?> TryFindAsync(Key key, Change change)
-    {
-        try
-        {
-            var limit = TimeSpan.FromMilliseconds(_cluster.Timing.Round);
-            return await FindAsync(key, change).WaitAsync(limit, _cluster.Time);
-        }
-        catch (TimeoutException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>The chosen entry, which may be a tombstone, without a disk write.</summary>
     /// <returns>Null if the answers prove nothing.</returns>

@@ -12,7 +12,6 @@ internal enum MessageKind : byte
     ForwardedRead = 7,
     News = 8,
     CopyPoint = 9,
-    Reconfigure = 10,
     Digest = 20,
     Copies = 21,
     Rows = 22,

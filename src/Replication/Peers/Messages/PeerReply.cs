@@ -19,15 +19,6 @@ public abstract record PeerReply
         _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
     };
 
-    /// <summary>The reply as a release below <see cref="FeatureLevel.ForgottenOutcomes"/> can read it.</summary>
-    internal PeerReply ForOlderPeer() => this switch
-    {
-        Written m => new Written(ReleasedTexts.ForOlderPeer(m.Result)),
-        Stepped m => m with { Result = ReleasedTexts.ForOlderPeer(m.Result) },
-        Recalled({ Result: { } result } m) => new Recalled(m with { Result = ReleasedTexts.ForOlderPeer(result) }),
-        _ => this,
-    };
-
     /// <summary>The answer of an acceptor as a reply to a peer.</summary>
     public static PeerReply From(Reply answer) =>
         answer is Reply.Unreachable lost ? new Unreachable(lost.Reason) : Protocol.Of(answer);
@@ -127,9 +118,6 @@ public abstract record PeerReply
     /// It has no row of an older clear epoch: the revisions of all such rows are in the floor.
     /// </param>
     public sealed record CopyPoint(long Epoch, long Revision, bool IsTidy) : PeerReply;
-
-    /// <param name="Refusal">Why the configuration was not changed; null when it was.</param>
-    public sealed record Reconfigured(string? Refusal) : PeerReply;
 
     /// <param name="Held">For the first keys of the request, what a read would answer.</param>
     public sealed record Entries(IReadOnlyList<Reply.ReadAnswer> Held) : PeerReply;

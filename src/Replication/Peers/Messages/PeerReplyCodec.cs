@@ -59,10 +59,6 @@ internal static class PeerReplyCodec
                 to.Number(m.Revision);
                 to.Flag(m.IsTidy);
                 break;
-            case PeerReply.Reconfigured m:
-                to.Byte((byte)Kind.Reconfigure);
-                to.Reason(m.Refusal ?? "");
-                break;
             case PeerReply.VotersChanged m:
                 to.Byte((byte)Kind.ChangeVoters);
                 HandoverCodec.Write(to, m.Result);
@@ -184,7 +180,6 @@ internal static class PeerReplyCodec
             Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
             Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag()),
-            Kind.Reconfigure => ReadReconfigured(ref from),
             Kind.Unreachable => new PeerReply.Unreachable(from.Reason()),
             _ => throw new CodecException($"Peer reply kind {(byte)kind} is unknown."),
         };
@@ -194,12 +189,6 @@ internal static class PeerReplyCodec
         EntryCodec.ReadBallot(ref from) is { IsNone: false } ballot
             ? new(ballot, EntryCodec.ReadOptional(ref from))
             : null;
-
-    private static PeerReply.Reconfigured ReadReconfigured(ref ByteReader from)
-    {
-        var refusal = from.Reason();
-        return new(refusal.Length == 0 ? null : refusal);
-    }
 
     private static void Write(ByteWriter to, ChangedKey changed)
     {

@@ -7,19 +7,14 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>A request of one node to another.</summary>
 public abstract record PeerRequest
 {
-    /// <param name="level">See <see cref="Level"/>.</param>
     /// <param name="answer">Where its answer counts.</param>
-    private PeerRequest(int level, Counts answer) =>
-        (Level, IsOfConfiguration) = (level, answer == Counts.InConfiguration);
+    private PeerRequest(Counts answer) => IsOfConfiguration = answer == Counts.InConfiguration;
 
     private enum Counts
     {
         Anywhere,
         InConfiguration,
     }
-
-    /// <summary>The feature level from which a program knows the request (rule R59).</summary>
-    public virtual int Level { get; }
 
     /// <summary>Whether its answer counts only in <see cref="ConfigurationEpoch"/> (rule R45).</summary>
     public virtual bool IsOfConfiguration { get; }
@@ -33,54 +28,43 @@ public abstract record PeerRequest
     /// <summary>Null unless the request belongs to a sampled trace.</summary>
     internal TraceParent? Trace { get; init; }
 
-    public sealed record Protocol(Request Request) : PeerRequest(FeatureLevel.First, Counts.InConfiguration)
-    {
-        public override int Level => Request switch
-        {
-            Request.Read { WithPromise: true } => FeatureLevel.GrainReads,
-            Request.Accept { HasHints: true } => FeatureLevel.AcceptHints,
-            Request.PrepareShare prepare => (int)prepare.Scope,
-            _ => base.Level,
-        };
-    }
+    public sealed record Protocol(Request Request) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>A get at the owner of its key, where the grain answers if it is active (rule R123).</summary>
-    internal sealed record GrainRead(Request.Read Read) : PeerRequest(FeatureLevel.GrainReads, Counts.InConfiguration)
+    internal sealed record GrainRead(Request.Read Read) : PeerRequest(Counts.InConfiguration)
     {
         public Protocol WithoutGrain() => new(Read) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace };
     }
 
-    public sealed record Ping() : PeerRequest(FeatureLevel.First, Counts.Anywhere)
+    public sealed record Ping() : PeerRequest(Counts.Anywhere)
     {
         public static readonly Ping Instance = new();
     }
 
     /// <summary>Says that the status of the sender has changed, before the receiver pings again.</summary>
-    public sealed record News(NodeId Node, PeerStatus Status) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
+    public sealed record News(NodeId Node, PeerStatus Status) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for the rows stored after a change number.</summary>
-    public sealed record Changes(long Since, int Limit) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+    public sealed record Changes(long Since, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the keys of all rows of the replica, in byte order.</summary>
-    public sealed record Scan(string Prefix, string? After, int Limit)
-        : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+    public sealed record Scan(string Prefix, string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the rows that may have a value (rule R63).</summary>
     /// <param name="Values">The answer ends after so many that have one.</param>
-    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration)
+    public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>Deleted keys with a history may be left out (rule R64). Never sent to a peer.</summary>
         internal bool SkipsHistories { get; init; }
     }
 
     /// <summary>Asks for the accepted ballots of these keys (rule R20).</summary>
-    public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.Ranges, Counts.InConfiguration);
+    public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the first rows of a range with their accepted ballots (rules R82 and R88).</summary>
     /// <param name="Values">The answer ends after so many rows that have a value.</param>
     /// <param name="Bytes">It also ends once keys and entries have this size, whether or not it carries them.</param>
-    internal sealed record Page(KeySelection Keys, int Values, int Bytes)
-        : PeerRequest(FeatureLevel.Pages, Counts.InConfiguration)
+    internal sealed record Page(KeySelection Keys, int Values, int Bytes) : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>With one more entry of any size, a page fits into a frame.</summary>
         public const int MaxBytes = 1024 * 1024;
@@ -104,20 +88,18 @@ public abstract record PeerRequest
 
     /// <summary>Asks for a digest of the next keys that have a value, in ascending order (rule R88).</summary>
     /// <param name="Values">The most that it covers.</param>
-    internal sealed record Count(KeySelection Keys, int Values)
-        : PeerRequest(FeatureLevel.Pages, Counts.InConfiguration)
+    internal sealed record Count(KeySelection Keys, int Values) : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>Some ten milliseconds of work.</summary>
         public const int MaxValues = 16 * Limits.PageKeys;
     }
 
     /// <summary>Asks for the census of a range that has nearly all ordinary keys (rule R129).</summary>
-    internal sealed record Census(KeySelection Keys) : PeerRequest(FeatureLevel.Censuses, Counts.InConfiguration);
+    internal sealed record Census(KeySelection Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for a digest of the next rows of a snapshot, in any configuration (rule R140).</summary>
     /// <param name="Limit">The most rows with an entry that it covers.</param>
-    internal sealed record Block(KeySelection Keys, int Limit, long Snapshot)
-        : PeerRequest(FeatureLevel.BackupBlocks, Counts.Anywhere)
+    internal sealed record Block(KeySelection Keys, int Limit, long Snapshot) : PeerRequest(Counts.Anywhere)
     {
         /// <summary>Only for the replica of this node: it also gives the rows as records of a backup.</summary>
         public bool WithRecords { get; init; }
@@ -126,45 +108,41 @@ public abstract record PeerRequest
     /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
     /// <param name="Id">Positive.</param>
     /// <param name="Rest">The replicas that have not taken theirs yet, without the receiver.</param>
-    internal sealed record Cut(long Id, NodeSet Rest) : PeerRequest(FeatureLevel.Snapshots, Counts.InConfiguration);
+    internal sealed record Cut(long Id, NodeSet Rest) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Says that the snapshot of a cut is no longer needed.</summary>
-    internal sealed record Release(long Id) : PeerRequest(FeatureLevel.Snapshots, Counts.Anywhere);
+    internal sealed record Release(long Id) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
-    public sealed record Next(KeySelection Keys) : PeerRequest(FeatureLevel.Ranges, Counts.Anywhere);
+    public sealed record Next(KeySelection Keys) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for a hash of the values in a range of keys, as they are on the disk (rule R53).</summary>
-    public sealed record Digest(string? After, string? UpTo) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+    public sealed record Digest(string? After, string? UpTo) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
-    public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.First, Counts.InConfiguration);
+    public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the clear epoch and the revision floor, after the rows were examined (rule R58).</summary>
-    public sealed record AskCopyPoint() : PeerRequest(FeatureLevel.First, Counts.Anywhere)
+    public sealed record AskCopyPoint() : PeerRequest(Counts.Anywhere)
     {
         public static readonly AskCopyPoint Instance = new();
     }
 
-    /// <summary>How programs below feature level 3 ask to replace a disk. It is refused.</summary>
-    public sealed record Reconfigure(NodeId Node, Guid Disk) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
-
     /// <summary>Asks for the entries of these keys, or of as many as fit in one answer (rule R31).</summary>
-    public sealed record Entries(IReadOnlyList<Key> Keys) : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+    public sealed record Entries(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the highest ballot and revision that the replica has promised or stored (rule R74).</summary>
-    public sealed record Highest() : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+    public sealed record Highest() : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Has the replica store a seal, and then asks for a page of all its rows (rule R75).</summary>
     /// <param name="After">Null: from the first key.</param>
-    public sealed record HandOver(Request.Seal Seal, string? After, int Limit)
-        : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+    public sealed record HandOver(Request.Seal Seal, string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R75 and R117).</summary>
     /// <param name="After">Null: from the first key.</param>
     /// <param name="Seal">It is stored first, as for a <see cref="HandOver"/>.</param>
     internal sealed record Heads(string? After, int Limit, Request.Seal? Seal = null)
-        : PeerRequest(FeatureLevel.SortedCopies, Counts.InConfiguration)
+        : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>Pages that a digest covers: a few milliseconds, in which clients rarely change a row.</summary>
         public const int Pages = 4;
@@ -174,56 +152,40 @@ public abstract record PeerRequest
 
         /// <summary>A replica that knows the digest of all its rows answers with that (rule R129).</summary>
         public bool MayCoverAll { get; init; }
-
-        public override int Level => MayCoverAll ? FeatureLevel.Censuses : base.Level;
     }
 
     /// <summary>Asks for the entries of the next rows, with tombstones and system keys (rule R117).</summary>
     /// <param name="After">Null: from the first key.</param>
-    internal sealed record Copy(string? After, int Limit)
-        : PeerRequest(FeatureLevel.SortedCopies, Counts.InConfiguration);
+    internal sealed record Copy(string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks a node that is about to be removed to end the changes of its clients.</summary>
-    public sealed record Drain() : PeerRequest(FeatureLevel.Handovers, Counts.InConfiguration);
+    public sealed record Drain() : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks a voter to begin a change for a node whose disk has no vote.</summary>
     /// <param name="Change">Null: to cancel one.</param>
-    public sealed record ChangeVoters(VoterChange? Change) : PeerRequest(FeatureLevel.Handovers, Counts.Anywhere);
+    public sealed record ChangeVoters(VoterChange? Change) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Forwards an operation to the owner of its key.</summary>
     /// <param name="Change">Null: a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline)
-    {
-        public override int Level => Change is { ConcernsHistory: true } ? FeatureLevel.Histories
-            : Change?.Fence is null ? base.Level
-            : FeatureLevel.Fences;
-    }
+    public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
     /// <param name="Step">Null: reads the chosen entry.</param>
-    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline)
-    {
-        public override int Level => Step switch
-        {
-            LockStep.Trim or LockStep.Release { Write.Policy: not null } => FeatureLevel.Histories,
-            LockStep.Release { CanWait: true } => FeatureLevel.AcceptHints,
-            _ => FeatureLevel.Transactions,
-        };
-    }
+    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>An operation on its way to the owner of its key.</summary>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(FeatureLevel.First, Counts.Anywhere);
+    public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks the node of an execution to give way to an older transaction (rule R95).</summary>
-    public sealed record Wound(SlotExecution Execution) : PeerRequest(FeatureLevel.Transactions, Counts.Anywhere);
+    public sealed record Wound(SlotExecution Execution) : PeerRequest(Counts.Anywhere);
 
     /// <summary>See <see cref="IPeerMessages"/>.</summary>
-    internal sealed record Message(byte[] Bytes) : PeerRequest(FeatureLevel.Messages, Counts.Anywhere);
+    internal sealed record Message(byte[] Bytes) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
-    internal sealed record Recall(IdQuery Query) : PeerRequest(FeatureLevel.Fences, Counts.Anywhere);
+    internal sealed record Recall(IdQuery Query) : PeerRequest(Counts.Anywhere);
 }
 
 /// <summary>The keys of a listing, and their order.</summary>

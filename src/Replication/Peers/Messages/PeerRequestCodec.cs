@@ -42,11 +42,6 @@ internal static class PeerRequestCodec
             case PeerRequest.AskCopyPoint:
                 to.Byte((byte)Kind.CopyPoint);
                 break;
-            case PeerRequest.Reconfigure m:
-                to.Byte((byte)Kind.Reconfigure);
-                to.Node(m.Node);
-                to.Guid(m.Disk);
-                break;
             case PeerRequest.Drain:
                 to.Byte((byte)Kind.Drain);
                 break;
@@ -207,7 +202,6 @@ internal static class PeerRequestCodec
         Kind.ChangeVoters => HandoverCodec.ReadChange(ref from),
         Kind.Next => new PeerRequest.Next(ListingCodec.ReadSelection(ref from)),
         Kind.CopyPoint => PeerRequest.AskCopyPoint.Instance,
-        Kind.Reconfigure => new PeerRequest.Reconfigure(from.Node(), from.Guid()),
         Kind.News => new PeerRequest.News(from.Node(), StatusCodec.Read(ref from)),
         Kind.ForwardedRead => new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
         Kind.ForwardedChange => ReadForwardedChange(ref from),

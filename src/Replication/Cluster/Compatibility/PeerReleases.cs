@@ -1,0 +1,33 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>The releases that the running peers have announced (rule R146).</summary>
+/// <param name="Current">0.7 or later.</param>
+/// <param name="Previous">0.6.</param>
+/// <param name="Older">Before 0.6.</param>
+internal sealed record PeerReleases(NodeSet Current, NodeSet Previous, NodeSet Older)
+{
+    /// <param name="program">Null: the peer is down.</param>
+    public PeerReleases With(NodeId peer, PeerProgram? program)
+    {
+        var one = NodeSet.Of(peer);
+        var others = new PeerReleases(Current - one, Previous - one, Older - one);
+        return program switch
+        {
+            null => others,
+            { Oldest: >= FeatureLevel.Oldest } => others with { Current = Current | one },
+            { Latest: >= FeatureLevel.Oldest } => others with { Previous = Previous | one },
+            _ => others with { Older = Older | one },
+        };
+    }
+
+    /// <summary>
+    /// Whether nodes of 0.6 may form a majority with older ones. They keep an open stream even after they have entered
+    /// level 5, so the older nodes would change entries that they do not understand.
+    /// </summary>
+    public bool LetOlderDecide(Quorum quorum) =>
+        !(Older & quorum.Members).IsEmpty && !(Previous & quorum.Members).IsEmpty
+        && quorum.Old.HasMajority(quorum.Members - Current);
+}

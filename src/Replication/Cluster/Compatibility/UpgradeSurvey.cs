@@ -1,0 +1,25 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>
+/// What a node has found out about the releases of the voters, itself among them, and whether its disk may leave the
+/// feature level of an older release (rule R146). It has no I/O.
+/// </summary>
+/// <param name="Upgraded">Nodes that refuse older programs: they run this release, or are at its level.</param>
+/// <param name="Absent">Nodes that do not answer.</param>
+/// <param name="WithoutDisk">Nodes that answer, but whose registered disk is gone.</param>
+internal sealed record UpgradeSurvey(NodeSet Upgraded, NodeSet Absent, NodeSet WithoutDisk)
+{
+    /// <summary>
+    /// Every round needs a majority of the old voters, so an older program decides nothing once that is upgraded.
+    /// </summary>
+    public bool Permits(Quorum quorum)
+    {
+        // One of two voters replaces the disk of the other alone, and needs its vote for that.
+        if (quorum is { IsJoint: false, Members.Count: 2 } && (quorum.Members & WithoutDisk).Count == 1)
+            return !(quorum.Members & Upgraded).IsEmpty;
+        // New voters that are gone are not waited for: only old voters with a vote can cancel the change.
+        return quorum.Old.HasMajority(Upgraded) && quorum.New.HasMajority(Upgraded | Absent | WithoutDisk);
+    }
+}
