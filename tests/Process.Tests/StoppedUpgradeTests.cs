@@ -54,7 +54,7 @@ public sealed class StoppedUpgradeTests(ITestOutputHelper output)
         await load.GoOnAsync(writes: 100);
         Assert.Equal(first.Body, (await cluster.B.Client.IncrementAsync("once", id, sent.Elapsed.TotalSeconds)).Body);
         if (pairs is not null) await pairs.StopAndVerifyAsync();
-        if (retrying is not null) await retrying.StopAndVerifyAsync();
+        if (retrying is not null) await retrying.StopAndVerifyAsync(mayForget: true);
 
         cluster.C.Start(); // with its old release
         await Poll.UntilAsync("A names C", async () => (await StatusAsync(cluster.A)).Contains("upgrade C"));

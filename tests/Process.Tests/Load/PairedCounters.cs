@@ -48,9 +48,9 @@ internal sealed class PairedCounters
             {
                 Interlocked.Increment(ref _unknown);
             }
-            catch (StoreUnavailableException)
+            catch (ChangeNotAppliedException)
             {
-                // It was not applied.
+                // The nodes are being restarted.
             }
         }
     }
