@@ -51,7 +51,10 @@ internal sealed class FakeApi(string node, FakeStore store)
     private string Status() => JsonSerializer.Serialize(
         new ClusterStatus(
             node, "up", Problem is null, Problem, store.ClusterId, 1, 0,
-            store.Listed ?? [new(node, "self", true, null, null, true, store.Entries.Count, 4096, 0)]),
+            store.Listed ?? [new(node, "self", true, null, null, true, store.Entries.Count, 4096, 0)])
+        {
+            FeatureLevel = 5,
+        },
         JsonSerializerOptions.Web);
 
     private void Clear(HttpContext context)
