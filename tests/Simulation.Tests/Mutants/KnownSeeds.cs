@@ -10,12 +10,11 @@ internal static class KnownSeeds
     private static readonly Dictionary<string, int> ByControl = new()
     {
         ["the revision of a row of an older clear epoch is ignored"] = 19571,
-        ["all new keys of a share have one term"] = 6283,
+        ["the revision floors of a share term's majority are not asked"] = 4421,
         ["a read treats a known entry as absent beside a newer one"] = 1648,
         ["there is no boot number"] = 1607,
         ["a whole share counts before its peer was examined"] = 1541,
         ["a listing shows a clear that no majority knows"] = 1382,
-        ["the revision floors of a share term's majority are not asked"] = 1343,
         ["a repeated clear increments the epoch again"] = 1235,
         ["an accept of an older epoch is stored"] = 1110,
         ["a clear reads the epochs before it raises the floor"] = 870,

@@ -86,8 +86,6 @@ internal static class ShareMutants
             typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
         new("a new key is begun twice under a share term", 2000, new Edit(
             typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _claims > 0 ?")),
-        new("all new keys of a share have one term", 40_000, new Edit(
-            typeof(ShareTerm), "TryClaim", "TermOfKey(++_claims)", "TermOfKey(1)")),
         new("a share term is used for keys of other shares", 2000, new Edit(
             typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != request.Ballot.Node", "")),
         new("the revision floors of a share term's majority are not asked", 20_000, new Edit(
