@@ -5,7 +5,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 usage() {
   cat <<'TEXT'
-./bench.sh [parts] [options]           default: put to start, in an hour and a half; see docs/performance.md
+./bench.sh [parts] [options]           default: put to start, in an hour and a half; see bench/README.md
+  service                              64 callers that share the Orleans client, the HTTP client, or gRPC to etcd
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
@@ -115,6 +116,9 @@ if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
-export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
+# A service would not be set up like that, so its part keeps the runtime's defaults.
+if [[ " ${arguments[*]:-} " != *" service "* ]]; then
+  export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
+fi
 exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \
   --systems "$chosen" "${arguments[@]+"${arguments[@]}"}"

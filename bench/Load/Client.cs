@@ -43,7 +43,6 @@ internal sealed class Client : IDisposable
     public async ValueTask RunAsync(long intended)
     {
         var (key, operation) = Choose();
-        _node = _target.NodeOf?.Invoke(key) ?? _node;
         if (!await TryAsync(operation, key)) return;
         var done = Stopwatch.GetTimestamp();
         Latencies.Record((long)Stopwatch.GetElapsedTime(intended, done).TotalMicroseconds);

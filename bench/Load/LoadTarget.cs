@@ -12,9 +12,6 @@ public sealed class LoadTarget(IReadOnlyList<IPEndPoint> nodes, Protocol protoco
     /// <summary>Each request of a client goes to the next node; otherwise a client stays with one.</summary>
     public bool Rotates { get; init; }
 
-    /// <summary>The index of the node that gets the requests for a key; null: that of the client.</summary>
-    public Func<long, int>? NodeOf { get; init; }
-
     /// <summary>What fails is sent to the next node, as a client with a list of nodes would.</summary>
     public bool FailsOver { get; init; }
 

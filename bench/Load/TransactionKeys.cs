@@ -9,7 +9,7 @@ public sealed class TransactionKeys(long count, SharedKey shared = SharedKey.Non
     private const int Read = 16;
 
     /// <param name="key">That of the generator.</param>
-    internal (long[] Compared, long[] Written) Of(long key)
+    public (long[] Compared, long[] Written) Of(long key)
     {
         if (shared == SharedKey.Compared) return ([0], [Math.Max(key, 1)]);
         long[] two = shared == SharedKey.Written

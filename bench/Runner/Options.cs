@@ -39,8 +39,11 @@ internal sealed record Options
     /// </summary>
     public const string DotNet = "dotnet";
 
+    /// <summary>Measures both .NET clients beside etcd's gRPC. Runs only when it is named.</summary>
+    public const string Service = "service";
+
     private static readonly string[] WithSlowLinks =
-        ["put", "get", "one-key", "inserts", "ycsb", Txn, "store", "baseline", "etcd", "etcd-grpc"];
+        ["put", "get", "one-key", "inserts", "ycsb", Txn, Service, "store", "baseline", "etcd", "etcd-grpc"];
 
     public IReadOnlyList<string> Parts { get; init; } = AllParts;
 
@@ -102,7 +105,8 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold or Bulk or Size or Txn or DotNet || AllParts.Contains(word))
+            if (word is Soak or Lists or Resp or Cold or Bulk or Size or Txn or DotNet or Service
+                || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);
         }

@@ -17,6 +17,7 @@ try
         throw new BenchException($"{options.Home} is on {disk}: set KV_BENCH_HOME to a folder on a disk");
     var machine = MachineFacts.Of(options);
     foreach (var (name, value) in machine) Console.WriteLine($"{name}: {value}");
+    if (options.Has(Options.Service)) await ServicePart.RunAsync(options);
     if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
     if (options.Has(Options.Resp)) await RespPart.RunAsync(options);
     if (options.Has(Options.Txn)) await TransactionsPart.RunAsync(options);

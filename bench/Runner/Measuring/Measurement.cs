@@ -27,6 +27,12 @@ internal static class Figure
     /// </summary>
     public const string ClientCpu = "client-cpu";
 
+    /// <summary>The part of <see cref="Cpu"/> that the busiest server takes.</summary>
+    public const string BusiestCpu = "busiest-cpu";
+
+    /// <summary>Bytes that the load generator allocates for an operation.</summary>
+    public const string ClientBytes = "client-bytes";
+
     /// <summary>Processor use of all three servers without any load, in percent of a core.</summary>
     public const string IdleCpu = "idle";
 
@@ -41,6 +47,9 @@ internal static class Figure
 
     /// <summary>Resident MB of the largest node.</summary>
     public const string Memory = "memory";
+
+    /// <summary>Resident MB of the largest node, without mapped files.</summary>
+    public const string PrivateMemory = "private";
 
     /// <summary>Seconds without any success around a kill.</summary>
     public const string Gap = "gap";

@@ -6,17 +6,22 @@ namespace OrleansKv.Runner.Measuring;
 /// <summary>Reads the servers' counters before and after a load and adds its costs to its figures.</summary>
 internal sealed class Meter(Cluster cluster)
 {
-    private readonly double _cpu = Cpu(cluster);
+    private readonly double[] _cpu = Cpu(cluster);
     private readonly long _written = Disks.WrittenBytes;
     private readonly double _switches = Switches(cluster);
     private readonly TimeSpan _ownCpu = Environment.CpuUsage.TotalTime;
+    private readonly long _allocated = GC.GetTotalAllocatedBytes();
 
     /// <param name="operations">That succeeded in between.</param>
     public void AddCosts(Dictionary<string, double> figures, double operations)
     {
         figures[Figure.Memory] = Memory(cluster);
+        figures[Figure.PrivateMemory] = cluster.Servers.Max(s => s.PrivateMegabytes);
         if (operations == 0) return;
-        figures[Figure.Cpu] = (Cpu(cluster) - _cpu) * 1e6 / operations;
+        figures[Figure.ClientBytes] = (GC.GetTotalAllocatedBytes() - _allocated) / operations;
+        var cpu = Cpu(cluster).Zip(_cpu, (now, before) => (now - before) * 1e6 / operations).ToList();
+        figures[Figure.Cpu] = cpu.Sum();
+        figures[Figure.BusiestCpu] = cpu.Max();
         figures[Figure.Written] = (Disks.WrittenBytes - _written) / operations;
         figures[Figure.Switches] = (Switches(cluster) - _switches) / operations;
         figures[Figure.ClientCpu] = (Environment.CpuUsage.TotalTime - _ownCpu).TotalMicroseconds / operations;
@@ -24,7 +29,7 @@ internal sealed class Meter(Cluster cluster)
 
     public static double Memory(Cluster cluster) => cluster.Servers.Max(s => s.MemoryMegabytes);
 
-    private static double Cpu(Cluster cluster) => cluster.Servers.Sum(s => s.CpuSeconds);
+    private static double[] Cpu(Cluster cluster) => [.. cluster.Servers.Select(s => s.CpuSeconds)];
 
     private static double Switches(Cluster cluster) => cluster.Servers.Sum(s => s.ThreadSwitches);
 }

@@ -1,12 +1,20 @@
 using OrleansKv.Load;
+using OrleansKv.Runner.Measuring;
+using OrleansKv.Runner.Report;
 using OrleansKv.Runner.Systems;
 
 namespace OrleansKv.Runner.Parts;
 
-/// <summary>Runs loads in turns, while the other systems are frozen, and prints their rates and ratios.</summary>
+/// <summary>Runs loads in turns, while the other systems are frozen, and prints their figures and ratios.</summary>
 internal static class Comparison
 {
     public const int Clients = 64;
+
+    private static readonly string[] Columns =
+    [
+        Figure.Rate, Figure.P50, Figure.P99, Figure.Cpu, Figure.BusiestCpu, Figure.ClientCpu, Figure.ClientBytes,
+        Figure.Memory, Figure.PrivateMemory,
+    ];
 
     /// <param name="fill">Has the keys that each system gets first.</param>
     /// <param name="pairs">The indexes of the loads whose ratio is printed.</param>
@@ -24,11 +32,10 @@ internal static class Comparison
         for (var round = 0; round < options.Rounds; round++)
             foreach (var load in round % 2 == 0 ? loads : loads.Reverse())
                 await TurnAsync(load, options);
-        foreach (var load in loads)
-            Console.WriteLine($"  {load.Name,-44} {Median(load.Rates),8:N0}/s, {load.Errors} errors");
+        Console.WriteLine($"\n{Table.Of(["load", .. Columns, Figure.Errors], [.. loads.Select(RowOf)])}");
         foreach (var (one, other) in pairs)
         {
-            var ratios = loads[one].Rates.Zip(loads[other].Rates, (a, b) => a / b).ToList();
+            var ratios = loads[one].All(Figure.Rate).Zip(loads[other].All(Figure.Rate), (a, b) => a / b).ToList();
             Console.WriteLine($"  {loads[one].Name} beside {loads[other].Name}: {Describe(ratios)}");
         }
     }
@@ -38,14 +45,23 @@ internal static class Comparison
 
     private static double Median(List<double> all) => all.Order().ElementAt(all.Count / 2);
 
+    private static string[] RowOf(Turn load) =>
+    [
+        load.Name, .. Columns.Select(figure => Texts.Number(Median(load.All(figure)))),
+        $"{load.All(Figure.Errors).Sum()}",
+    ];
+
     private static async Task TurnAsync(Turn load, Options options)
     {
         load.Cluster.Thaw();
         await load.SettleAsync(options);
+        var meter = new Meter(load.Cluster);
         var result = await load.RunAsync(TimeSpan.FromSeconds(options.Seconds));
+        var figures = Figure.Of(result);
+        figures[Figure.Rate] *= load.Commands;
+        meter.AddCosts(figures, result.Latencies.Count * load.Commands);
         load.Cluster.Freeze();
-        load.Rates.Add(result.Rate * load.Commands);
-        load.Errors += result.Errors;
+        load.Rounds.Add(figures);
     }
 }
 
@@ -57,18 +73,20 @@ internal sealed record Turn(
     private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(0.5);
     private static readonly TimeSpan LongestRecovery = TimeSpan.FromSeconds(30);
 
-    public List<double> Rates { get; } = [];
+    /// <summary>One for all rounds, so that a new key is never used twice.</summary>
+    private Generator Generator => field ??= new(Target, Workload);
 
-    public long Errors { get; set; }
+    public List<Dictionary<string, double>> Rounds { get; } = [];
+
+    public List<double> All(string figure) => Rounds.ConvertAll(round => round.GetValueOrDefault(figure));
 
     /// <summary>Until the system, which was frozen, serves again.</summary>
     public async Task SettleAsync(Options options)
     {
         var clients = Math.Min(Connections, Comparison.Clients);
-        if (!await new Generator(Target, Workload).SettleAsync(clients, Recovery, LongestRecovery))
+        if (!await Generator.SettleAsync(clients, Recovery, LongestRecovery))
             throw new BenchException($"{Name} still fails after a pause; see the logs in {options.Home}");
     }
 
-    public Task<LoadResult> RunAsync(TimeSpan time) =>
-        new Generator(Target, Workload).ClosedAsync(Connections, time);
+    public Task<LoadResult> RunAsync(TimeSpan time) => Generator.ClosedAsync(Connections, time);
 }

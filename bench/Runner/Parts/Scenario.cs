@@ -20,12 +20,6 @@ internal sealed record Scenario(string Id, Func<Cluster, int, Task<Dictionary<st
         if (options.Has("put")) all.AddRange(Sweep(Workload.Puts(options.Keys), options.PutRate, options));
         if (options.Has("get")) all.AddRange(Sweep(Workload.Gets(options.Keys), options.GetRate, options));
         if (options.Has("put")) all.Add(new("put-syncs", (c, _) => CountSyncsAsync(c, Workload.Puts(options.Keys))));
-        if (options.Has("put"))
-            all.Add(new("put-owner-64", (cluster, _) => cluster.OwnerOf is { } owner
-                ? MeasureAsync(cluster, _ => new Generator(
-                        new(cluster.Nodes, cluster.Protocol) { NodeOf = owner }, Workload.Puts(options.Keys))
-                    .ClosedAsync(ManyClients, TimeSpan.FromSeconds(options.Seconds)))
-                : Task.FromResult(new Dictionary<string, double>())));
         if (options.Has("one-key")) all.Add(Closed(Workload.PutsOfOneKey, ManyClients, options));
         if (options.Has("one-key")) all.Add(Closed(Workload.MostlyGetsOfOneKey, ManyClients, options));
         if (options.Has("ycsb"))

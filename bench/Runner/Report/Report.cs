@@ -15,6 +15,7 @@ internal static class Report
         ("Thread switches of the servers for an operation", Figure.Switches),
         ("Bytes to disk for an operation", Figure.Written),
         ("Resident MB, largest node", Figure.Memory),
+        ("Resident MB without mapped files, largest node", Figure.PrivateMemory),
         ("fsync calls for an operation", Figure.Syncs),
         ("s without success around a kill, all keys", Figure.Gap),
         ("s without an update around a kill, worst key of the dead node", Figure.KeyGap),

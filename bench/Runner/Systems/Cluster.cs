@@ -88,9 +88,6 @@ internal abstract class Cluster(string name, string home) : IDisposable
     /// <summary>Keys that only this node serves while it lives.</summary>
     public virtual bool IsServedBy(string key, int node) => true;
 
-    /// <summary>The node that would get a put of this key from the others; null if that depends on no key.</summary>
-    public virtual Func<long, int>? OwnerOf => null;
-
     public void Dispose()
     {
         Stop();

@@ -44,6 +44,9 @@ internal sealed partial class Server : IDisposable
     /// <summary>Resident memory, in MB of 2^20 bytes.</summary>
     public double MemoryMegabytes => Number(Line("status", "VmRSS:").Replace(" kB", "")) / 1024;
 
+    /// <summary>The resident memory that no file backs, including the code that .NET has compiled.</summary>
+    public double PrivateMegabytes => MemoryMegabytes - (Number(Line("status", "RssFile:").Replace(" kB", "")) / 1024);
+
     /// <summary>The most that was resident so far, in MB of 2^20 bytes; 0 once it has ended.</summary>
     public double PeakMegabytes => StatusOrNothing($"/proc/{Id}")
         .Where(line => line.StartsWith("VmHWM:", StringComparison.Ordinal))

@@ -23,6 +23,8 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     public IReadOnlyList<IPEndPoint> RedisPorts { get; } =
         [.. Enumerable.Range(0, UsualSize).Select(node => Local(options.Port + 5 + node))];
 
+    public string[] Gateways => [.. Enumerable.Range(0, UsualSize).Select(Gateway)];
+
     /// <summary>Whether the runtime optimizes by profiles, as it does by default.</summary>
     public bool IsProfiled { get; init; } = true;
 
@@ -51,9 +53,6 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     /// <summary>Without silos no node owns a key: any may have been on its way through it.</summary>
     public override bool IsServedBy(string key, int node) =>
         options.IsWithoutSilos || Rendezvous.Owner(key, Voters) == Voters[node];
-
-    public override Func<long, int> OwnerOf =>
-        key => Array.IndexOf(Voters, Rendezvous.Owner(Protocol.KeyName(key), Voters));
 
     /// <summary>Runs a command of kv against this cluster.</summary>
     public Task<(double Seconds, double Megabytes)> KvAsync(string arguments, CancellationToken cancellation = default)
@@ -95,6 +94,8 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
 
     protected override void Prepare() => WriteConfig(Size);
 
+    private string Gateway(int node) => Local(options.Port + 30 + node).ToString();
+
     private void WriteConfig(int count)
     {
         var file = new
@@ -104,7 +105,7 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
                 http = Local(options.Port + node).ToString(),
                 peer = Reached(Local(options.Port + 10 + node), options).ToString(),
                 silo = Local(options.Port + 20 + node).ToString(),
-                gateway = Local(options.Port + 30 + node).ToString(),
+                gateway = Gateway(node),
                 redis = Local(options.Port + 5 + node).ToString(),
                 listen = new { peer = Local(options.Port + 10 + node).ToString() },
             }),
