@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Consensus;
 using OrleansKv.Grains;
@@ -27,6 +28,18 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
         foreach (var key in keys.Take(50)) Assert.Equal("third", await Cluster.Nodes[0].TextAsync(key));
         await Poll.UntilAsync("the grains above the bound are gone", AreFew);
         Assert.All(Cluster.Nodes, node => Assert.InRange(node.Host.Proposers.Cache.Grains, 1, SiloCluster.MostActive));
+    }
+
+    [Fact]
+    public async Task Transactions_activate_no_grain_and_one_that_is_active_sees_their_writes()
+    {
+        var (idle, active, client) = (Cluster.NewKey(), Cluster.NewKey(), Cluster.Store.Client);
+        await client.SetStringAsync(active, "0");
+        var both = new Transaction().Then(new BatchOperation.Increment(idle), new BatchOperation.Increment(active));
+        for (var i = 0; i < 5; i++) await client.TransactAsync(both);
+        Assert.Empty(await Cluster.ActivationsAsync(idle));
+        foreach (var node in Cluster.Nodes)
+            Assert.Equal(("5", "5"), (await node.TextAsync(idle), await node.TextAsync(active)));
     }
 
     [Fact]

@@ -49,14 +49,13 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         var grains = key.IsVital ? null : _grains;
         // An activation would cost more than such an operation, and evict a key that is in use.
         var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
-        // The entry of a key that is locked only once waits for the release without a grain.
-        var isFirstLock = grains is not null && call.Step is LockStep.Take && cache.FindActive(key) is null
-            && !cache.IsUsedAgain(key);
-        var home = cache.Rent(key, keeps: isFirstLock || (grains is null && !isPassing));
+        // A lock activates no grain either, but its entry stays for the release and for the next transaction.
+        var isLock = call.Step is LockStep.Take;
+        var home = cache.Rent(key, keeps: grains is null ? !isPassing : isLock && cache.FindActive(key) is null);
         try
         {
             if (!isPassing) home.MarkUsed();
-            if (grains is null || ((isPassing || isFirstLock) && home.Grain is null)) _ = home.Proposer.Submit(call);
+            if (grains is null || ((isPassing || isLock) && home.Grain is null)) _ = home.Proposer.Submit(call);
             else Send(grains, home, call);
             return await call.Task.OffScheduler();
         }

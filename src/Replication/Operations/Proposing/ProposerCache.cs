@@ -101,7 +101,7 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     internal KeyHome? FindActive(Key key) =>
         _homes.TryGetValue(key, out var home) && home is { Grain: not null, Place: not null } ? home : null;
 
-    /// <summary>Notes a read or a lock of a key without a grain. A race only costs a wrong guess.</summary>
+    /// <summary>Notes a read of a key without a grain. A race only costs a wrong guess.</summary>
     /// <returns>Whether it had one a moment ago too, so that its grain is worth activating.</returns>
     internal bool IsUsedAgain(Key key)
     {
