@@ -23,7 +23,12 @@ public static class MembershipSchema
     /// </exception>
     public static void Check(MembershipOptions options)
     {
-        if (options == MembershipOptions.Quorum) return;
+        if (options != MembershipOptions.Quorum) CheckDatabase(options);
+    }
+
+    /// <summary>A method of its own, so that a node without a database does not load the drivers.</summary>
+    private static void CheckDatabase(MembershipOptions options)
+    {
         if (options.Invariant is not (Sqlite or PostgreSql))
             throw new StartException(
                 $"the membership's invariant '{options.Invariant}' is unknown:"
