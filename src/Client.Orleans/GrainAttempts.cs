@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Runtime;
 using Orleans.Runtime.Messaging;
 using OrleansKv.Client.Retrying;
@@ -11,14 +12,17 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     /// <summary>A node answers a watch without events after two seconds, and without a majority after four.</summary>
     private static readonly TimeSpan WatchHeartbeat = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly AsyncLocal<bool> IsInAttempt = new();
 
+    private readonly ConcurrentDictionary<int, IStoreGrain> _routes = new();
     private IStoreGrain? _store;
-    private RoutedStore? _routed;
 
     /// <summary>Whether the grain call that is being made is one of these, which must not be retried again.</summary>
     public static bool IsAttempt => IsInAttempt.Value;
+
+    private OwnerRoutes Owners => field ??= new(gateways.Route, StatusAtAsync, time);
 
     /// <summary>Makes one call that needs no list of grains from the cluster, and throws if it fails.</summary>
     public static async Task PingAsync(IGrainFactory grains)
@@ -76,7 +80,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
-            cancellation);
+            cancellation, via: Owners.ForChange(key));
 
     public Task<Attempt<WriteResult>> PushAsync(
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
@@ -173,9 +177,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             maxWait, cancellation);
 
     public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan maxWait, CancellationToken cancellation) =>
-        TryAsync<ClusterStatus, ClusterStatus>(
-            (store, stop) => store.GetStatusAsync(stop),
-            status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation);
+        StatusAsync(null, maxWait, cancellation);
 
     /// <summary>A lost page is an unavailable one: the watch asks again with the same token.</summary>
     public async Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellation)
@@ -194,26 +196,40 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         };
     }
 
+    private Task<Attempt<ClusterStatus>> StatusAsync(int? via, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<ClusterStatus, ClusterStatus>(
+            (store, stop) => store.GetStatusAsync(stop),
+            status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation, via: via);
+
+    private async Task<ClusterStatus?> StatusAtAsync(int route) =>
+        await StatusAsync(route, SurveyTimeout, CancellationToken.None).ConfigureAwait(false)
+            is Attempt<ClusterStatus>.Answered(var status, _)
+            ? status
+            : null;
+
     /// <param name="expected">How long the node may hold the call on purpose.</param>
+    /// <param name="via">The key of the store grain to call; null for the usual route.</param>
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
     private async Task<Attempt<TResult>> TryAsync<TReply, TResult>(
         Func<IStoreGrain, CancellationToken, Task<TReply>> call, Func<TReply, Attempt<TResult>> classify,
-        TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default)
+        TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default, int? via = null)
     {
         if (FindStore() is null)
             return new Attempt<TResult>.Refused("the Orleans client has not connected to the cluster yet");
-        var (route, store) = CurrentRoute();
-        using var timeout = new CancellationTokenSource(maxWait, time);
+        var route = via ?? gateways.Route.Key;
+        var store = _routes.GetOrAdd(route, static (key, factory) => StoreRoute.GrainOf(factory, key), grains);
+        using var stop = new CancellationTokenSource(maxWait, time);
         var lost = gateways.Lost;
         var closed = gateways.Closed;
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, lost, cancellation);
+        using var onLoss = lost.UnsafeRegister(Cancel, stop);
+        using var onCancel = cancellation.UnsafeRegister(Cancel, stop);
         using var watched = gateways.WatchCall(expected);
         IsInAttempt.Value = true;
         StoreContext.Enter(); // a program's own Orleans client may lack the filter
         try
         {
-            var end = classify(await call(store, linked.Token).WaitAsync(linked.Token).ConfigureAwait(false));
-            if (end is not Attempt<TResult>.Answered) gateways.Route.Leave(route);
+            var end = classify(await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false));
+            if (end is not Attempt<TResult>.Answered) Leave(route);
             return end;
         }
         // A derived exception is not about the arguments, but an error inside the store.
@@ -224,13 +240,13 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
-            gateways.Route.Leave(route);
+            Leave(route);
             // Orleans looks for a connection before it sends a call, and again only if that connection closes.
             if (FoundNoConnection(e) && closed is not null && closed == gateways.Closed)
                 return new Attempt<TResult>.Busy($"no gateway accepts a connection ({e.Message})", null);
             if (lost.IsCancellationRequested)
                 return new Attempt<TResult>.Lost("the connection to a gateway was lost") { IsOfGateway = true };
-            var reason = timeout.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
+            var reason = stop.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
             return new Attempt<TResult>.Lost(reason)
             {
                 IsOfGateway = e is OrleansMessageRejectionException or ConnectionFailedException,
@@ -238,11 +254,12 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
-    private RoutedStore CurrentRoute()
+    private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
+
+    private void Leave(int route)
     {
-        var key = gateways.Route.Key;
-        if (_routed is { } known && known.Key == key) return known;
-        return _routed = new(key, StoreRoute.GrainOf(grains, key));
+        gateways.Route.Leave(route);
+        Owners.Forget();
     }
 
     private static bool FoundNoConnection(Exception e) =>
@@ -266,6 +283,4 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<WriteResult>.Lost(unknown.Reason),
         var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed or WriteResult.Unknown),
     };
-
-    private sealed record RoutedStore(int Key, IStoreGrain Grain);
 }

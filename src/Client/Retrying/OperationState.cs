@@ -3,7 +3,6 @@ namespace OrleansKv.Client.Retrying;
 /// <summary>What is known about one operation between its attempts.</summary>
 internal sealed class OperationState<TReply>(Operation operation, RetryPolicy policy, long start)
 {
-    private readonly Dictionary<string, string> _reasons = [];
     private string? _lost;
     private int _losses;
     private bool _hasLostGateway;
@@ -22,6 +21,9 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// <summary>The longest Retry-After of this round.</summary>
     public TimeSpan RetryAfter { get; private set; }
 
+    /// <summary>Why each target failed. Most operations never need it.</summary>
+    private Dictionary<string, string> Reasons => field ??= [];
+
     public void BeginRound() => RetryAfter = TimeSpan.Zero;
 
     /// <param name="isCut">
@@ -39,11 +41,11 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
             case Attempt<TReply>.Answered answered:
                 return Check(answered);
             case Attempt<TReply>.Refused refused:
-                _reasons[target] = refused.Reason;
+                Reasons[target] = refused.Reason;
                 return null;
             case Attempt<TReply>.Busy busy:
                 OnlyRefused = false;
-                _reasons[target] = busy.Reason;
+                Reasons[target] = busy.Reason;
                 WaitFor(busy.RetryAfter);
                 return null;
             case Attempt<TReply>.Lost lost:
@@ -58,7 +60,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     public RetryResult<TReply> GiveUp(bool outOfTime) => _lost is not null
         ? new RetryResult<TReply>.Unknown(_lost)
         : new RetryResult<TReply>.Unavailable(
-            string.Join("; ", _reasons.Select(r => NodeMessage.WithName(r.Key, r.Value.TrimEnd('.')))),
+            string.Join("; ", Reasons.Select(r => NodeMessage.WithName(r.Key, r.Value.TrimEnd('.')))),
             OnlyRefused && !_metForeignServer, outOfTime);
 
     private void WaitFor(TimeSpan? pause)
@@ -80,7 +82,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
 
     private RetryResult<TReply>.Unknown? NoteLoss(string target, Attempt<TReply>.Lost lost, bool isCut)
     {
-        if (!isCut || !_reasons.ContainsKey(target)) _reasons[target] = lost.Reason;
+        if (!isCut || !Reasons.ContainsKey(target)) Reasons[target] = lost.Reason;
         if (!operation.IsChange) return null;
         _lost = NodeMessage.WithName(target, lost.Reason);
         if (!lost.IsOfGateway || !_hasLostGateway) _losses++;

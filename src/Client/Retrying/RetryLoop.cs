@@ -79,7 +79,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 {
                     var end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     Note(operation, targets, target, end);
-                    if (run.Settle($"{target}", end, isCut: maxWait == left) is { } ended) return ended;
+                    if (run.Settle(target.ToString()!, end, isCut: maxWait == left) is { } ended) return ended;
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -148,7 +148,7 @@ internal sealed class SuspectedTargets<TTarget>(TimeProvider time) where TTarget
     public void Clear(TTarget target) => _since.TryRemove(target, out _);
 
     public IReadOnlyList<TTarget> Order(IReadOnlyList<TTarget> targets) =>
-        _since.IsEmpty || targets.Count == 1 ? targets : [.. targets.OrderBy(IsSuspect)];
+        targets.Count == 1 || _since.IsEmpty ? targets : [.. targets.OrderBy(IsSuspect)];
 
     private bool IsSuspect(TTarget target) =>
         _since.TryGetValue(target, out var since) && time.GetElapsedTime(since) < Memory;

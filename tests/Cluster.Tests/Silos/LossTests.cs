@@ -35,6 +35,29 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         foreach (var count in await Task.WhenAll(traffic)) Assert.True(count > 0);
     }
 
+    [Fact, Tier(2)]
+    public async Task A_busy_client_sends_changes_to_their_owners_and_follows_one_that_fails_and_returns()
+    {
+        var (keys, rounds) = (Cluster.Nodes.Select(node => Cluster.NewKey(node.Id)).ToArray(), 0);
+        Func<Task>[] faults = [Cluster.Store.B.CutOffAsync, Cluster.Store.C.KillAsync];
+        await Poll.UntilAsync("each change goes to its owner", GoToOwnersAsync);
+        foreach (var fault in faults)
+        {
+            await fault();
+            Assert.False(await GoToOwnersAsync());
+            await Cluster.MakeWholeAsync();
+            await Poll.UntilAsync("each change goes to its owner again", GoToOwnersAsync);
+        }
+        foreach (var key in keys) Assert.Equal($"{rounds}", await Cluster.Store.Client.GetStringAsync(key));
+
+        async Task<bool> GoToOwnersAsync()
+        {
+            for (var i = 0; i < 10; i++, rounds++)
+                await Task.WhenAll(keys.Select(key => Cluster.Store.Client.IncrementAsync(key)));
+            return keys.All(key => Cluster.Gateways[key] == Cluster.Owner(key).Id);
+        }
+    }
+
     [Fact]
     public async Task A_node_that_prepares_to_stop_owns_no_keys_while_its_silo_is_still_active()
     {

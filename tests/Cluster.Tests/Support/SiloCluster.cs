@@ -51,6 +51,9 @@ public sealed class SiloCluster : IAsyncLifetime
     /// <summary>For each change, the node whose grain was first asked to propose it.</summary>
     public ConcurrentDictionary<OperationId, NodeId> Proposers { get; } = [];
 
+    /// <summary>For each key, the node whose store grain was last called to change it.</summary>
+    public ConcurrentDictionary<string, NodeId> Gateways { get; } = [];
+
     private NodeId[] Ids => [.. Nodes.Select(n => n.Id)];
 
     public SiloNode Owner(string key) => Nodes.Single(n => n.Id == Rendezvous.Owner(key, Ids));
@@ -113,6 +116,9 @@ public sealed class SiloCluster : IAsyncLifetime
             if (call.Request.GetArgumentCount() == 1
                 && call.Request.GetArgument(0) is Local<ProposerCall> { Value.Change: { } change })
                 Proposers.TryAdd(change.Id, node.Id);
+            if (call is { Grain: IStoreGrain, MethodName: nameof(IStoreGrain.ChangeAsync) }
+                && call.Request.GetArgument(0) is string key)
+                Gateways[key] = node.Id;
             return call.Invoke();
         });
         silo.Services.AddSingleton<PartialView>();

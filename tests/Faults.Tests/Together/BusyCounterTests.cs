@@ -42,7 +42,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         await RecoverAsync();
         for (var i = 1; i <= faults; i++)
         {
-            // An Orleans client stays with one gateway, which need not be the owner.
+            // After a failure, an Orleans client uses one gateway for a while, which need not be the owner.
             if (overOrleans) victim = cluster.Nodes[i % 3];
             // The first is long enough for the client to retry elsewhere, and too short for the node to notice.
             var seconds = i == 1 ? 3 : 0.5 + (7.5 * random.NextDouble());
