@@ -19,6 +19,8 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
         var import = $"import '{keys.WriteLines()}'";
         figures.Add(Import, (await cluster.KvAsync(import)).Seconds);
         await ReadAsync(cluster);
+        // Puts on code that is not optimized yet would make the commands look cheap.
+        await PutsOf(cluster).ClosedAsync(Comparison.Clients, TimeSpan.FromSeconds(options.WarmSeconds / 3.0));
         await figures.AddClientsAsync(
             cluster, options, () => cluster.KvAsync($"backup --force '{keys.PathOf("again")}'"));
         await CompareWithPutsAsync(cluster, "an overwritten key", import);
