@@ -12,7 +12,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     /// <summary>A node answers a watch without events after two seconds, and without a majority after four.</summary>
     private static readonly TimeSpan WatchHeartbeat = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time to leave a failed gateway. A change that has less does not risk one more of them.</summary>
+    private static readonly TimeSpan Failover = TimeSpan.FromSeconds(2);
 
     private static readonly AsyncLocal<bool> IsInAttempt = new();
 
@@ -80,7 +82,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
-            cancellation, via: Owners.ForChange(key));
+            cancellation, via: change.Deadline == 0 && maxWait > Failover ? Owners.ForChange(key) : null);
 
     public Task<Attempt<WriteResult>> PushAsync(
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
@@ -202,7 +204,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             status => new Attempt<ClusterStatus>.Answered(status, true), maxWait, cancellation, via: via);
 
     private async Task<ClusterStatus?> StatusAtAsync(int route) =>
-        await StatusAsync(route, SurveyTimeout, CancellationToken.None).ConfigureAwait(false)
+        await StatusAsync(route, Failover, CancellationToken.None).ConfigureAwait(false)
             is Attempt<ClusterStatus>.Answered(var status, _)
             ? status
             : null;

@@ -12,24 +12,25 @@ namespace OrleansKv.Client;
 /// <param name="statusOf">Asks the store grain with this key; null if it does not answer.</param>
 internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus?>> statusOf, TimeProvider time)
 {
-    /// <summary>The changes between two surveys, at least. A client with fewer has little to gain.</summary>
+    /// <summary>So many changes in an interval begin a survey. A client with fewer has little to gain.</summary>
     public const int Changes = 100;
 
     /// <summary>Each is an activation at a node, and a client behind one address never finds the others.</summary>
-    public const int Keys = 256;
+    private const int Keys = 256;
 
-    /// <summary>The time from a survey or a failure to the next survey, at least.</summary>
+    /// <summary>The result of a survey is used for two of them, and none begins for one after a failure.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
 
-    /// <summary>The key that last led to each node. Only the running survey uses it, and the next key.</summary>
+    /// <summary>The key that last led to each node. Only the running survey uses it, and the two numbers.</summary>
     private readonly Dictionary<string, int> _known = [];
-    private int _next;
+    private int _lastNew;
+    private int _incompleteSurveys;
 
     private Table? _table;
-    private long _changes;
-    private long? _since;
+    private long _intervalStart = time.GetTimestamp();
+    private int _changes;
     private int _failures;
 
     /// <summary>The running survey, or the last one.</summary>
@@ -38,58 +39,63 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
     /// <returns>The key of a store grain; null for the usual route.</returns>
     public int? ForChange(string key)
     {
+        var now = time.GetTimestamp();
         Table? table;
         lock (_gate)
         {
             table = _table;
-            if (++_changes >= Changes && Survey.IsCompleted && IsDue()) BeginSurvey();
+            if (time.GetElapsedTime(_intervalStart, now) >= Interval) (_intervalStart, _changes) = (now, 0);
+            if (++_changes == Changes && Survey.IsCompleted) BeginSurvey(_failures);
         }
-        return table is not null && Rendezvous.Owner(key, table.Owners) is { } owner
-            && table.Routes.TryGetValue(owner, out var route)
+        if (table is null || table.Usual != usual.Key || time.GetElapsedTime(table.At, now) > 2 * Interval) return null;
+        return Rendezvous.Owner(key, table.Owners) is { } owner && table.Routes.TryGetValue(owner, out var route)
             ? route
             : null;
-
-        bool IsDue() => _since is not { } since || time.GetElapsedTime(since) >= Interval;
     }
 
     /// <summary>An attempt has failed: its retry takes the usual route, whose node works around an owner.</summary>
     public void Forget()
     {
-        lock (_gate) (_table, _since, _failures) = (null, time.GetTimestamp(), _failures + 1);
+        lock (_gate)
+            (_table, _intervalStart, _changes, _failures) = (null, time.GetTimestamp(), Changes, _failures + 1);
     }
 
-    private void BeginSurvey()
+    private void BeginSurvey(int failures)
     {
-        (_changes, _since) = (0, time.GetTimestamp());
-        var failures = _failures;
         using var outsideOfTrace = ExecutionContext.SuppressFlow();
         Survey = Task.Run(async () =>
         {
-            var table = await FindRoutesAsync().ConfigureAwait(false);
+            var table = await FindRoutesAsync(usual.Key).ConfigureAwait(false);
             lock (_gate) _table = failures == _failures ? table : null;
         });
     }
 
-    private async Task<Table?> FindRoutesAsync()
+    private async Task<Table?> FindRoutesAsync(int usualKey)
     {
-        if (await statusOf(usual.Key).ConfigureAwait(false) is not { Ready: true, Owners: { } owners } first)
+        if (await statusOf(usualKey).ConfigureAwait(false) is not { Ready: true, Owners: { } owners } first)
             return null;
-        var table = new Table([.. owners.Select(NodeId.Parse)], []);
+        var table = new Table(usualKey, time.GetTimestamp(), [.. owners.Select(NodeId.Parse)], []);
         // The usual node gets no second route: if it fails, the retry would go to it again.
         var missing = owners.Except([first.Node]).ToHashSet();
-        var untried = new Queue<int>(_known.Values.Distinct());
-        for (var left = untried.Count + owners.Count; left > 0 && missing.Count > 0; left--)
+        var untried = new Queue<int>(_known.Values.Except([usualKey]));
+        // While an owner is out of reach, each new key is bound to another gateway for good.
+        var triesNew = _incompleteSurveys % 64 == 0 || int.IsPow2(_incompleteSurveys);
+        for (var left = untried.Count + (triesNew ? owners.Count : 0); left > 0 && missing.Count > 0; left--)
         {
-            var key = untried.TryDequeue(out var known) ? known : NextKey();
+            var key = untried.TryDequeue(out var known) ? known : NewKey();
             if (await statusOf(key).ConfigureAwait(false) is not { } status) return null;
             _known[status.Node] = key;
-            if (status.Ready && missing.Remove(status.Node)) table.Routes[NodeId.Parse(status.Node)] = key;
+            if (!status.Ready || !missing.Remove(status.Node)) continue;
+            table.Routes[NodeId.Parse(status.Node)] = key;
+            usual.SetNext(usualKey, key);
         }
+        _incompleteSurveys = missing.Count == 0 ? 0 : _incompleteSurveys + 1;
         return table;
     }
 
     /// <summary>Negative, because the usual route needs keys that have no gateway yet.</summary>
-    private int NextKey() => -(_next = (_next % Keys) + 1);
+    private int NewKey() => -(_lastNew = (_lastNew % Keys) + 1);
 
-    private sealed record Table(NodeId[] Owners, Dictionary<NodeId, int> Routes);
+    /// <param name="Usual">The key of the usual route at the time of the survey.</param>
+    private sealed record Table(int Usual, long At, NodeId[] Owners, Dictionary<NodeId, int> Routes);
 }

@@ -17,6 +17,8 @@ internal sealed class StoreRoute(TimeProvider time)
 
     private readonly Lock _gate = new();
     private volatile int _key;
+    private int _lastNew;
+    private int? _next;
     private long _since;
 
     public int Key => _key;
@@ -25,13 +27,22 @@ internal sealed class StoreRoute(TimeProvider time)
     public static IStoreGrain GrainOf(IGrainFactory grains, int key) =>
         grains.GetGrain<IStoreGrain>(GrainId.Create(StoreGrainTypes.Store, GrainIdKeyExtensions.CreateIntegerKey(key)));
 
+    /// <summary>Names a key that is known to lead to another node than the present one. A new key may not.</summary>
+    public void SetNext(int present, int next)
+    {
+        lock (_gate)
+            if (present == _key)
+                _next = next;
+    }
+
     /// <summary>An attempt with this key has failed. Attempts that fail together move on only once.</summary>
     public void Leave(int key)
     {
         lock (_gate)
         {
             if (key != _key || time.GetElapsedTime(_since) < ShortestStay) return;
-            _key = (key + 1) % Keys;
+            _key = _next ?? (_lastNew = (_lastNew + 1) % Keys);
+            _next = null;
             _since = time.GetTimestamp();
         }
     }

@@ -10,21 +10,36 @@ public sealed class OwnerRoutesTests
 
     private readonly FakeTimeProvider _time = new();
     private readonly Dictionary<int, string> _gatewayOf = [];
+    private readonly StoreRoute _usual;
     private readonly OwnerRoutes _routes;
     private string[] _gateways = Names;
     private string? _notReady;
     private Action? _onAsked;
 
-    public OwnerRoutesTests() => _routes = new(new(_time), StatusOfAsync, _time);
+    public OwnerRoutesTests() => _routes = new(_usual = new(_time), StatusOfAsync, _time);
 
     [Fact]
     public async Task Only_a_busy_client_looks_for_the_owners_and_it_keeps_their_grains()
     {
-        Assert.Equal("---", Targets());
+        for (var i = 0; i < OwnerRoutes.Changes; i++, _time.Advance(OwnerRoutes.Interval / 10))
+            Assert.Equal("---", Targets());
         await _routes.Survey;
         Assert.Empty(_gatewayOf);
         for (var i = 0; i < 3; i++) await WorkAsync();
         Assert.Equal(("-BC", 3), (Targets(), _gatewayOf.Count));
+        _time.Advance(3 * OwnerRoutes.Interval);
+        Assert.Equal("---", Targets());
+    }
+
+    /// <summary>The survey has gone around all gateways, so a new grain would get the first one again.</summary>
+    [Fact]
+    public async Task The_usual_route_moves_to_another_node_which_then_has_no_second_route()
+    {
+        await WorkAsync();
+        _usual.Leave(_usual.Key);
+        Assert.Equal(("C", "---"), ((await StatusOfAsync(_usual.Key))!.Node, Targets()));
+        await WorkAsync();
+        Assert.Equal("AB-", Targets());
     }
 
     [Fact]
@@ -61,11 +76,14 @@ public sealed class OwnerRoutesTests
     }
 
     [Fact]
-    public async Task A_client_with_one_gateway_activates_a_bounded_number_of_grains()
+    public async Task Owners_are_found_after_an_hour_in_which_only_one_gateway_was_in_reach()
     {
         _gateways = ["B"];
-        for (var i = 0; i < OwnerRoutes.Keys; i++) await WorkAsync();
-        Assert.Equal(("---", OwnerRoutes.Keys + 1), (Targets(), _gatewayOf.Count));
+        for (var i = 0; i < TimeSpan.FromHours(1) / OwnerRoutes.Interval; i++) await WorkAsync();
+        Assert.Equal("---", Targets());
+        _gateways = Names;
+        for (var i = 0; i < TimeSpan.FromMinutes(6) / OwnerRoutes.Interval; i++) await WorkAsync();
+        Assert.Equal("A-C", Targets());
     }
 
     private Task WorkAsync(TimeSpan? after = null)
