@@ -99,9 +99,9 @@ public sealed class ProposerCacheTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, 0, 1)]
+    [InlineData(false, 0, 0)]
     [InlineData(true, 2, 4)]
-    public async Task Only_a_repeated_lock_activates_a_grain(bool isActive, int afterFirst, int afterSecond)
+    public async Task A_lock_goes_through_a_grain_only_if_that_is_active(bool isActive, int afterFirst, int afterSecond)
     {
         var (key, grains) = (Key.From("k"), new FakeGrains("A"));
         _proposers.Attach(grains);
