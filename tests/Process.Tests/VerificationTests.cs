@@ -12,7 +12,7 @@ public sealed class VerificationTests(ITestOutputHelper output) : ClusterTest(ou
 {
     private const int PerCommit = 2000;
 
-    /// <summary>Set KV_VERIFY_KEYS to 1000000 for the figure in docs/performance.md.</summary>
+    /// <summary>Set KV_VERIFY_KEYS to try a larger store.</summary>
     private static readonly int Keys =
         int.TryParse(Environment.GetEnvironmentVariable("KV_VERIFY_KEYS"), out var keys)
             ? keys

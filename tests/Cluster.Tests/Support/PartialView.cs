@@ -9,31 +9,30 @@ namespace OrleansKv.Cluster.Tests.Support;
 /// </summary>
 internal sealed class PartialView(IClusterMembershipService truth) : IClusterMembershipService
 {
-    private ImmutableHashSet<string> _hidden = [];
-    private long _changes;
+    /// <summary>One reference: readers cache by version, and would keep an old view that had the new number.</summary>
+    private volatile View _view = new([], 0);
 
     /// <summary>Each change of the view makes a new version, which also sorts after every true one.</summary>
     public ClusterMembershipSnapshot CurrentSnapshot
     {
         get
         {
-            var current = truth.CurrentSnapshot;
-            if (_changes == 0) return current;
-            var unseen = current.Members.Where(m => _hidden.Contains(m.Value.Name)).Select(m => m.Key);
-            return new(current.Members.RemoveRange(unseen), new((_changes << 32) + current.Version.Value));
+            var (current, (hidden, changes)) = (truth.CurrentSnapshot, _view);
+            if (changes == 0) return current;
+            var unseen = current.Members.Where(m => hidden.Contains(m.Value.Name)).Select(m => m.Key);
+            return new(current.Members.RemoveRange(unseen), new((changes << 32) + current.Version.Value));
         }
     }
 
     public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => truth.MembershipUpdates;
 
-    public void Hide(params IEnumerable<NodeId> nodes)
-    {
-        _hidden = [.. nodes.Select(n => n.ToString())];
-        Interlocked.Increment(ref _changes);
-    }
+    public void Hide(params IEnumerable<NodeId> nodes) =>
+        _view = new([.. nodes.Select(n => n.ToString())], _view.Changes + 1);
 
     public ValueTask Refresh(MembershipVersion minimumVersion, CancellationToken cancellationToken) =>
         truth.Refresh(minimumVersion, cancellationToken);
 
     public Task<bool> TryKill(SiloAddress siloAddress) => truth.TryKill(siloAddress);
+
+    private sealed record View(ImmutableHashSet<string> Hidden, long Changes);
 }
