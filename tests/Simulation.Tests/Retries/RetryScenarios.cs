@@ -165,10 +165,11 @@ internal static class RetryScenarios
             host.Store.ChangeAsync(Counter, Change.Increment(s.World.NewId(), 1), default).AsTask());
         foreach (var (call, answer) in Calls.Zip(first)) Expect(answer, s.Send(s.B, call, age: 3000), call.Name);
         s.Succeed(s.B, Transfer("lost"), age: 3000);
-        for (var lag = 0; lag < 12; lag++)
+        // Only some lags let one retry be applied, and its id dropped, while the other one asks the replicas.
+        for (var lag = 0; lag < 48; lag++)
         {
             var one = s.Begin(s.B, host => Increment($"{lag}").SendAsync(host, 4000));
-            s.Pass(3 * lag);
+            s.Pass(lag % 24);
             var other = s.Succeed(s.C, Increment($"{lag}"), age: 4000);
             Expect(other, one(), "two overlapping retries");
         }
