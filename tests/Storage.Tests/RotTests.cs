@@ -46,6 +46,18 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
         Assert.True(outcomes.GetValueOrDefault("whole") < 75, string.Join(", ", outcomes));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(300)]
+    public void A_truncated_barrier_is_written_again(int length)
+    {
+        using var model = Fill(new(1));
+        var barrier = File.ReadAllBytes(_folder["store.db"]);
+        File.WriteAllBytes(_folder["store.db"], barrier[..length]);
+        Assert.Equal("whole", Open(_folder, model, "a truncated store.db"));
+        Assert.Equal(barrier, File.ReadAllBytes(_folder["store.db"]));
+    }
+
     /// <summary>
     /// The files are damaged under an open store, which is then read, listed, written, scrubbed and opened again.
     /// </summary>

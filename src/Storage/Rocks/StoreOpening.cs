@@ -11,6 +11,7 @@ internal static class StoreOpening
     {
         if (found is not null)
         {
+            StoreBarrier.Repair(folder.Path);
             LegacyStore.DeleteRemains(folder.Path, found.DiskId);
         }
         else if (LegacyStore.IsPresent(folder.Path))

@@ -20,6 +20,16 @@ internal static class StoreBarrier
     public static bool IsIn(string folder) =>
         new FileInfo(LegacyStore.FileIn(folder)) is { Exists: true, Length: Bytes };
 
+    /// <summary>Writes it again if only its beginning is left. It has no data that a start could miss.</summary>
+    public static void Repair(string folder)
+    {
+        var path = LegacyStore.FileIn(folder);
+        if (new FileInfo(path) is not { Exists: true, Length: < Bytes } || File.Exists(path + "-wal")) return;
+        if (!Page().AsSpan().StartsWith(File.ReadAllBytes(path))) return;
+        File.Delete(path);
+        Put(folder);
+    }
+
     /// <summary>Writes it, unless there is a store.db. If that fails, the next start tries again.</summary>
     public static void Put(string folder)
     {
