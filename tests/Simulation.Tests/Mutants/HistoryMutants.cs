@@ -79,8 +79,8 @@ internal static class HistoryMutants
             new(typeof(HistoryRules), "Restored", "&& !entry.HasPast", "")),
         Wrong("a watch skips what a history lacks", "AWatchResumesBetweenRevisions", ReportsNoGap),
         Wrong("a token passes a key before its last revision", "AWatchResumesBetweenRevisions", new(
-            typeof(Watcher), "NextAsync", "foreach (var revision in",
-            "Advance(change.Change); foreach (var revision in")),
+            typeof(FeedFollower), "NextAsync", "foreach (var revision in",
+            "cursor.Advance(change.Change); foreach (var revision in")),
         Wrong("a wider policy shows hidden revisions again", "AWiderPolicyShowsNothingAgain",
             new(typeof(PolicyEdits), "WriteAsync", "!= trimmed && edited", "< trimmed && edited")),
         Wrong("a watch judges a restored revision by its time", "AWatchDeliversARestoredRevision",

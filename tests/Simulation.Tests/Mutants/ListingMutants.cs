@@ -72,7 +72,7 @@ internal static class WatchMutants
             Theme = "slow-feed",
         },
         new("a watcher does not notice that a deletion was erased", 200, new Edit(
-            typeof(Watcher), "NextAsync", "if (MayHaveMissed(Position)) yield break;", ""))
+            typeof(FeedFollower), "NextAsync", "if (MayHaveMissed(cursor.Position)) yield break;", ""))
         {
             Theme = "erased",
         },

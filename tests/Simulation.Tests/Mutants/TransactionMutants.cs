@@ -83,7 +83,7 @@ internal static class TransactionMutants
         Wrong("a waiter stays at a proposer that has lost the key", "AWaiterIsHandedBack",
             new Edit(typeof(Proposer), "HandBack", "before != held", "before == held")),
         Wrong("a watch's snapshot ignores a lock", "ASnapshotHasACommittedWrite",
-            new Edit(typeof(Watcher), "CaughtUpAsync", "Revision == locked.Revision", "Revision >= 0")),
+            new Edit(typeof(WatchSnapshot), "CaughtUpAsync", "Revision == locked.Revision", "Revision >= 0")),
         Wrong("a get ignores a lock", "AGetSeesThroughALock", IgnoresLock),
         Wrong("a get does not read the key again", "AGetReadsAgain",
             new Edit(typeof(ForeignExecutions), "VisibleAsync", "await again()", "new(locked)")),

@@ -1,0 +1,93 @@
+using System.Runtime.CompilerServices;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>Delivers the changes of this node's replica to one watch.</summary>
+internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
+{
+    /// <summary>Reads started ahead of the next event.</summary>
+    public const int ReadAhead = 16;
+
+    /// <summary>
+    /// The most reads started ahead while entries are small. Each read is a round trip, so this bounds the rate of
+    /// events; large entries would be evicted before they are delivered.
+    /// </summary>
+    public const int MaxReadAhead = 64;
+    public const int SmallEntry = 16 * 1024;
+
+    /// <summary>The last changes of a replica that a new watch settles: more than are ever in flight.</summary>
+    public const int Newest = 512;
+
+    private int _readAhead = ReadAhead;
+
+    /// <summary>
+    /// Settles the newest entries. Otherwise a client that reads the store after Ready could see the old entry of a
+    /// key, and never receive the new one; and a snapshot could leave out a new key that only this replica has accepted
+    /// so far, because it is made of the keys of any majority.
+    /// </summary>
+    public async Task SettleNewestAsync(CancellationToken cancellation)
+    {
+        var newest = context.Store.Changes(Math.Max(0, cursor.Position - Newest), Newest)
+            .Where(changed => cursor.IsWanted(changed.Key))
+            .Select(changed => changed.Key).ToArray();
+        foreach (var chunk in newest.Chunk(ReadAhead))
+        {
+            foreach (var key in chunk) context.Reads.Prefetch(key, cursor.Position, -1);
+            foreach (var key in chunk)
+            {
+                var entry = await context.Reads.ReadAsync(key, cursor.Position, -1, cancellation);
+                // A snapshot has yet to deliver it.
+                if (entry is not null && cursor.Token.After is null) cursor.Skip(key, entry.Revision);
+            }
+        }
+    }
+
+    /// <summary>Delivers the changes of this replica up to a number, or finds that a resync is needed.</summary>
+    public async IAsyncEnumerable<WatchEvent> UpToAsync(
+        long change, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var wait = 0; cursor.Position < change && cursor.ResyncReason is null; wait = PeerFeeds.Pause)
+            await foreach (var own in NextAsync(TimeSpan.FromMilliseconds(wait), cancellation))
+                yield return own;
+    }
+
+    /// <summary>Delivers the next page of changes after the position, or finds that a resync is needed.</summary>
+    /// <param name="patience">How long to wait for a change.</param>
+    public async IAsyncEnumerable<WatchEvent> NextAsync(
+        TimeSpan patience, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var epoch = context.Store.State.Epoch;
+        if (await cursor.ClearBeforeAsync(epoch, cancellation) is { } clear) yield return clear;
+        var page = await context.Feed.NextAsync(cursor.Position, patience, cancellation);
+        cursor.NotePage(page.IsRecent);
+        if (MayHaveMissed(cursor.Position)) yield break;
+        var wanted = page.Changes.Where(changed => cursor.IsWanted(changed.Key)).ToArray();
+        var started = 0;
+        foreach (var (i, change) in wanted.Index())
+        {
+            for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
+                context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, cursor.StaleUpTo);
+            var entry = await context.Reads.ReadAsync(change.Key, change.Change, cursor.StaleUpTo, cancellation);
+            // The lock on a new key is no deletion, but it can hide one that only the others have erased (rule R119).
+            var isErased = entry is { IsBlank: true } && entry.FollowsErased(context.Replica.ReadLocal(change.Key));
+            if (entry is { IsBlank: true }) entry = null;
+            _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
+            if (entry is null && MayHaveMissed(change.Change - 1, isErased)) yield break;
+            if (entry is not null && await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } before)
+                yield return before;
+            foreach (var revision in cursor.RevisionsOf(change.Key, entry, cursor.Token.After)) yield return revision;
+            cursor.Advance(change.Change);
+            if (entry is not null && cursor.MustDeliver(change.Key, entry))
+                yield return cursor.NewEvent(change.Key, entry);
+        }
+        cursor.Advance(page.End);
+    }
+
+    /// <summary>Whether a tombstone stored after this change number has been erased since.</summary>
+    private bool MayHaveMissed(long change, bool isErasedElsewhere = false)
+    {
+        if (context.Store.ErasedUpTo <= change && !isErasedElsewhere) return false;
+        cursor.ResyncReason = "The watch was too far behind: deletions that it had not delivered yet have been erased.";
+        return true;
+    }
+}

@@ -1,0 +1,88 @@
+using System.Runtime.CompilerServices;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>Delivers the changes of the peers to one watch, while this node's replica is full (rule R142).</summary>
+internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, FeedFollower feed)
+{
+    /// <summary>
+    /// The catch-up of a full replica stands still, so a new watch would repeat all changes since the disk filled up.
+    /// </summary>
+    public async Task SkipToNewestAsync(CancellationToken cancellation)
+    {
+        foreach (var peer in context.Peers.Needed)
+        {
+            var newest = (peer.Status?.LastChange ?? 0) - FeedFollower.Newest;
+            var since = Math.Max(cursor.Token.Positions[peer.Node], newest);
+            if (await context.Peers.ReadAsync(peer, since, cursor.Token.ConfigurationEpoch) is not { } page) continue;
+            foreach (var chunk in WantedIn(page).Chunk(FeedFollower.ReadAhead))
+                await SettleAsync(page, chunk, cancellation);
+            cursor.Advance(peer, page.End);
+        }
+    }
+
+    /// <summary>Delivers the next changes of each peer and of this replica.</summary>
+    public async IAsyncEnumerable<WatchEvent> NextAsync(
+        IReplicaLink[] peers, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (cursor.Token.ConfigurationEpoch != context.Cluster.Terms.ConfigurationEpoch)
+        {
+            cursor.Token = cursor.Token with { ConfigurationEpoch = context.Cluster.Terms.ConfigurationEpoch };
+            cursor.ResyncReason = "The voters of the cluster have changed while the disk of this node was full.";
+            yield break;
+        }
+        var pages = peers.Select(peer => context.Peers.Poll(peer, cursor.Token)).OfType<PeerPage>().ToArray();
+        foreach (var page in pages.TakeWhile(_ => cursor.ResyncReason is null))
+            await foreach (var change in DeliverAsync(page, cancellation))
+                yield return change;
+        if (cursor.ResyncReason is not null) yield break;
+        await foreach (var change in feed.NextAsync(TimeSpan.Zero, cancellation)) yield return change;
+        if (pages.Length == 0)
+            await Task.Delay(TimeSpan.FromMilliseconds(PeerFeeds.Pause), context.Cluster.Time, cancellation);
+    }
+
+    /// <summary>
+    /// A peer does not say which deletions it has erased. But this replica has stored each of them (rule R28), so its
+    /// own changes come first wherever one may be missing.
+    /// </summary>
+    private async IAsyncEnumerable<WatchEvent> DeliverAsync(
+        PeerPage page, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var own in feed.UpToAsync(page.OwnChange, cancellation)) yield return own;
+        if (cursor.ResyncReason is not null) yield break;
+        // All peers name the same keys: in short turns, a repetition comes while the key is still remembered.
+        var wanted = WantedIn(page).Take(FeedFollower.MaxReadAhead).ToArray();
+        foreach (var chunk in wanted.Chunk(FeedFollower.ReadAhead))
+        {
+            var ticket = await SettleAsync(page, chunk, cancellation);
+            foreach (var changed in chunk) context.Reads.Prefetch(changed.Key, 0, ticket);
+            foreach (var (change, key, _, _) in chunk)
+            {
+                if (await context.Reads.ReadAsync(key, 0, ticket, cancellation) is not { IsBlank: false } entry)
+                {
+                    await foreach (var own in feed.UpToAsync(context.Store.LastChange, cancellation)) yield return own;
+                    if (cursor.ResyncReason is not null) yield break;
+                    continue;
+                }
+                if (await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
+                foreach (var revision in cursor.RevisionsOf(key, entry, after: null)) yield return revision;
+                cursor.Advance(page.Peer, change);
+                if (cursor.MustDeliver(key, entry)) yield return cursor.NewEvent(key, entry);
+            }
+        }
+        cursor.Advance(page.Peer, wanted.Length < FeedFollower.MaxReadAhead ? page.End : wanted[^1].Change);
+    }
+
+    private IEnumerable<ChangedKey> WantedIn(PeerPage page) => page.Changes.Where(changed =>
+        changed.Change > cursor.Token.Positions[page.Peer.Node] && !changed.Accepted.IsNone
+        && cursor.IsWanted(changed.Key));
+
+    /// <returns>The ticket after which their keys may be read.</returns>
+    private async Task<long> SettleAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)
+    {
+        var settling = Task.WhenAll(changes.Select(changed => context.Peers.SettleAsync(page, changed)));
+        return Math.Max(cursor.StaleUpTo, (await settling.WaitAsync(cancellation)).Max());
+    }
+}

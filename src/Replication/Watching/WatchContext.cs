@@ -1,0 +1,19 @@
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>What the watchers of a node share.</summary>
+internal sealed record WatchContext(
+    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister)
+{
+    public IAcceptorStore Store => Replica.Store;
+
+    /// <summary>Pages of snapshots that are being read. Each may hold a large entry until a peer confirms it.</summary>
+    public SemaphoreSlim Pages { get; } = new(32);
+
+    /// <summary>The pause before the next try.</summary>
+    public Task PauseAsync(CancellationToken cancellation) =>
+        Task.Delay(TimeSpan.FromMilliseconds(100), Cluster.Time, cancellation);
+}

@@ -1,0 +1,147 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>What the client of one watch has received. Every event is made here, with the token after it.</summary>
+internal sealed class WatchCursor
+{
+    private readonly WatchContext _context;
+    private readonly DeliveredRevisions _delivered = new();
+
+    /// <summary>Null in an ordinary watch.</summary>
+    private RevisionTrail? _trail;
+
+    /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
+    private long _watermarksAfter;
+
+    public WatchCursor(WatchContext context, WatchQuery query, WatchToken start)
+    {
+        (_context, Prefix, Token) = (context, query.Prefix, start);
+        LastEventAt = context.Cluster.Clock.Now;
+        StaleUpTo = context.Reads.Ticket;
+        var isNew = query.Token is null;
+        // The token of an ordinary watch does not say when that began.
+        if (query.History) _trail = isNew ? TrailFromNow() : new(start.Trail ?? new(From: 0, []));
+        _watermarksAfter = isNew ? context.Feed.WatermarkNumber : long.MaxValue;
+    }
+
+    public string Prefix { get; }
+
+    public WatchToken Token { get; set; }
+
+    /// <summary>Why the changes after the token cannot be delivered; null when they can.</summary>
+    public string? ResyncReason { get; set; }
+
+    /// <summary>
+    /// Reads up to this ticket may be older than what the client has received: from another node, or from a page.
+    /// </summary>
+    public long StaleUpTo { get; set; }
+
+    public long LastEventAt { get; private set; }
+
+    /// <summary>The change number of this replica up to which everything has been delivered.</summary>
+    public long Position => Token.Positions[Cluster.Self];
+
+    private ClusterContext Cluster => _context.Cluster;
+
+    /// <summary>A watch of histories begins after this revision.</summary>
+    public void Skip(Key key, long revision) => _trail?.Skip(key, revision);
+
+    /// <summary>Notes whether the last page came from the recent changes of the feed, or the watch is behind.</summary>
+    public void NotePage(bool isRecent)
+    {
+        if (!isRecent) _watermarksAfter = long.MaxValue;
+        else if (_watermarksAfter == long.MaxValue) _watermarksAfter = _context.Feed.WatermarkNumber;
+    }
+
+    public WatchEvent Resync(string reason)
+    {
+        ResyncReason = null;
+        _delivered.Clear();
+        if (_trail is not null) _trail = TrailFromNow();
+        _watermarksAfter = _context.Feed.WatermarkNumber;
+        Token = Token with
+        {
+            Positions = _context.Feed.Now(),
+            After = "",
+            Epoch = Math.Max(Token.Epoch, Cluster.Terms.Epoch),
+        };
+        return NewEvent(WatchKind.Resync, reason: reason);
+    }
+
+    /// <summary>No clear concerns the keys of an application (rule R61).</summary>
+    private bool IsOfApplication => Applications.Contain(Prefix);
+
+    /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
+    public bool IsWanted(Key key) =>
+        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
+    public bool MustDeliver(Key key, Entry entry) =>
+        _trail is null && entry.Epoch >= ClearEpochs.Of(key, Token.Epoch) && _delivered.TryAdd(key, entry.Revision);
+
+    /// <summary>
+    /// The events of an entry in a watch of histories. Their tokens have not passed the key, so a watch that resumes
+    /// between them reads it again (rule R139).
+    /// </summary>
+    /// <param name="after">The key of the snapshot before this one.</param>
+    public IEnumerable<WatchEvent> RevisionsOf(Key key, Entry? entry, string? after)
+    {
+        if (_trail is null || entry is null || entry.Epoch < ClearEpochs.Of(key, Token.Epoch)) return [];
+        var history = HistoryRules.Visible(entry, Cluster.Policies.Last.RuleOf(key), Cluster.StoreTime.Median.Earliest);
+        return history is null ? [] : _trail.EventsOf(key, entry, history).Select(WithToken);
+
+        WatchEvent WithToken(WatchEvent revision) => revision with { Token = NextToken(Token with { After = after }) };
+    }
+
+    private RevisionTrail TrailFromNow() => new(new(Cluster.StoreTime.Median.Earliest, []));
+
+    /// <summary>Everything up to this change number has been delivered.</summary>
+    public void Advance(long change)
+    {
+        var positions = Token.Positions;
+        if (change > positions[Cluster.Self]) positions = positions.With(Cluster.Self, change);
+        if (_context.Feed.ReachedBy(change, _watermarksAfter) is { } peers) positions = positions.Merge(peers);
+        if (!ReferenceEquals(positions, Token.Positions)) Token = Token with { Positions = positions };
+    }
+
+    /// <summary>Everything that the peer has stored up to this change number has been delivered.</summary>
+    public void Advance(IReplicaLink peer, long change)
+    {
+        if (change > Token.Positions[peer.Node])
+            Token = Token with { Positions = Token.Positions.With(peer.Node, change) };
+    }
+
+    /// <returns>The clear to deliver before an entry of this clear epoch; null when it was delivered.</returns>
+    public async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
+    {
+        if (epoch <= Token.Epoch || IsOfApplication) return null;
+        while (!await Majority.InstallAsync(Cluster, epoch)) await _context.PauseAsync(cancellation);
+        Token = Token with { Epoch = epoch };
+        return NewEvent(WatchKind.Clear, epoch);
+    }
+
+    public WatchEvent NewEvent(Key key, Entry entry)
+    {
+        var kind = entry switch
+        {
+            { IsTombstone: false } => WatchKind.Put,
+            { IsExpiry: true } => WatchKind.Expire,
+            _ => WatchKind.Delete,
+        };
+        DateTimeOffset? expires =
+            entry.ExpiresAt == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt);
+        return NewEvent(kind, entry.Revision) with { Key = key, Value = entry.Value, ExpiresAt = expires };
+    }
+
+    public WatchEvent NewEvent(WatchKind kind, long revision = 0, string? reason = null) =>
+        new(kind, NextToken(Token), Revision: revision, Reason: reason);
+
+    private string NextToken(WatchToken token)
+    {
+        LastEventAt = Cluster.Clock.Now;
+        return (token.Trail == _trail?.Position ? token : token with { Trail = _trail?.Position }).Encode();
+    }
+}

@@ -1,0 +1,109 @@
+using System.Runtime.CompilerServices;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>Delivers the existing keys to one watch.</summary>
+internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, FeedFollower feed)
+{
+    /// <summary>Keys in one page of a snapshot.</summary>
+    private const int SnapshotPage = 100;
+
+    /// <summary>
+    /// Bytes of entries in one page of a snapshot. Each watcher holds a page of its own; large entries are read once
+    /// for all.
+    /// </summary>
+    private const int SnapshotBytes = 64 * 1024;
+
+    /// <summary>Milliseconds between the reads of a locked key.</summary>
+    private const int ReleasePause = 10;
+
+    /// <summary>
+    /// Delivers every key with the prefix, after the key at which the token was interrupted. The changes are delivered
+    /// between the pages: a snapshot may take longer than tombstones are kept.
+    /// </summary>
+    public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (cursor.Token.After!.Length == 0) await feed.SettleNewestAsync(cancellation);
+        var after = cursor.Token.After.Length == 0 ? null : cursor.Token.After;
+        var rest = KeySelection.Of(new(cursor.Prefix, after, SnapshotPage));
+        while (true)
+        {
+            var page = await NextPageAsync(rest, cancellation).WaitAsync(cancellation);
+            if (page is null)
+            {
+                await context.PauseAsync(cancellation);
+                continue;
+            }
+            foreach (var chunk in page.Keys.Chunk(FeedFollower.ReadAhead))
+            {
+                var ticket = context.Reads.Ticket;
+                foreach (var open in chunk.Where(key => key.Chosen is null))
+                    context.Reads.Prefetch(open.Key, 0, ticket);
+                foreach (var candidate in chunk)
+                {
+                    var key = candidate.Key;
+                    var entry = candidate.Chosen ?? await context.Reads.ReadAsync(key, 0, ticket, cancellation);
+                    if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
+                    var done = cursor.Token.After;
+                    cursor.Token = cursor.Token with { After = key.Text };
+                    if (entry is null or { IsTombstone: true } || context.Cluster.StoreTime.IsDue(entry)) continue;
+                    if (await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
+                    foreach (var revision in cursor.RevisionsOf(key, entry, done)) yield return revision;
+                    if (cursor.MustDeliver(key, entry)) yield return cursor.NewEvent(key, entry);
+                }
+            }
+            if (page.Rest is not { } more) break;
+            rest = more;
+            // One page of them: a client that is slower than the writes must reach the end of the snapshot, too.
+            await foreach (var change in feed.NextAsync(TimeSpan.Zero, cancellation)) yield return change;
+            if (cursor.ResyncReason is not null) yield break;
+        }
+        cursor.Token = cursor.Token with { After = null };
+    }
+
+    /// <summary>
+    /// A snapshot has every acknowledged write, so it waits for one that a transaction has committed and not yet
+    /// released. Taken from the record, the write could be followed by the older entry that the feed still has.
+    /// </summary>
+    private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
+    {
+        ProvenEntry? visible;
+        while ((visible = await ForeignExecutions.VisibleAsync(
+            context.Cluster, key, locked, context.Cluster.Clock.Deadline, async () => new(await ReadAsync()))) is null)
+            await context.PauseAsync(cancellation);
+        if (visible.Entry?.Revision == locked.Revision) return locked;
+        while (true)
+        {
+            var entry = await ReadAsync();
+            if (entry?.Lock != locked.Lock) return entry;
+            await Task.Delay(TimeSpan.FromMilliseconds(ReleasePause), context.Cluster.Time, cancellation);
+        }
+
+        ValueTask<Entry?> ReadAsync() => context.Reads.ReadAsync(key, 0, context.Reads.Ticket, cancellation);
+    }
+
+    private async Task<CandidatePage?> NextPageAsync(KeySelection keys, CancellationToken cancellation)
+    {
+        await context.Pages.WaitAsync(CancellationToken.None); // the caller does not wait once it is canceled
+        try
+        {
+            return cancellation.IsCancellationRequested ? null : await ReadPageAsync(keys);
+        }
+        finally
+        {
+            context.Pages.Release();
+        }
+    }
+
+    private async Task<CandidatePage?> ReadPageAsync(KeySelection keys)
+    {
+        if (await context.Lister.Scan.NextPresentAsync(keys, SnapshotPage, SnapshotBytes) is not { } page) return null;
+        cursor.StaleUpTo = context.Reads.Ticket;
+        var kept = page.Keys
+            .Select(key => key.Chosen?.Bytes > FeedFollower.SmallEntry ? key with { Chosen = null } : key);
+        return page with { Keys = [.. kept] };
+    }
+}
