@@ -30,12 +30,6 @@ public sealed class RemovalTests
         Assert.Null(a.SetNodes(without));
         await cluster.ReadyAsync("A", "B");
         Assert.Equal("v", await cluster.GetAsync("B", "k"));
-
-        // It is no longer listed, so what it says about the voters is not believed.
-        var (hello, known) = (c.Local.Hello, a.Local.Hello.Configuration!);
-        var later = known with { ConfigurationEpoch = known.ConfigurationEpoch + 1, Voters = [known.Voters[1]] };
-        await a.Local.MeetAsync(hello with { Configuration = later }, isAnswer: false);
-        Assert.Equal(known, a.Local.Hello.Configuration);
     }
 
     /// <summary>Pings deliver a clear as well, so no scenario shows that a page must (rule R75).</summary>

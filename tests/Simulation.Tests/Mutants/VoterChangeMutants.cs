@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Replicas;
@@ -75,6 +76,8 @@ internal static class VoterChangeMutants
             typeof(VoterChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
             typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
+        In("unlisted", "a removed node is believed", new(
+            typeof(LocalNode), "IsStranger", "Members.Count > 1", "Members.Count > 9")),
     ];
 
     /// <summary>Rules R75 and R117.</summary>

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Storage;
@@ -24,6 +25,9 @@ internal sealed class ShellNode
     /// <summary>Null while it is down.</summary>
     public Process? Process { get; private set; }
     public ReplicaHost? Host { get; private set; }
+
+    /// <summary>The nodes that its cluster file leaves out at the next start.</summary>
+    public NodeSet Unlisted { get; set; }
 
     /// <summary>Null if the node is an embedded one.</summary>
     public ShellSilo? Silo { get; private set; }
@@ -52,8 +56,9 @@ internal sealed class ShellNode
         _world.Note(null, $"{Id} starts, boot {store.Identity.Boot}");
         process.Run(() =>
         {
+            var listed = _world.Addresses.Where(node => !Unlisted.Contains(node.Key)).ToDictionary();
             // The simulation itself asks for comparisons: see ShellVerifier.
-            var options = new ReplicaOptions(Id, _world.Addresses, _world.Plan.Timing) { VerifyBytes = 0 };
+            var options = new ReplicaOptions(Id, listed, _world.Plan.Timing) { VerifyBytes = 0 };
             var time = new SimulatedTime(_world.Loop, process, () => ClockError);
             Host = new(
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,

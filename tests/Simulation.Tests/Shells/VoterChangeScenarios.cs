@@ -24,6 +24,7 @@ internal static class VoterChangeScenarios
             ["late-cancel"] = (3, LateCancel),
             ["new-voters-die"] = (1, NewVotersDie),
             ["unfinished-decision"] = (5, UnfinishedDecision),
+            ["unlisted"] = (3, Unlisted),
             ["one-of-two"] = (2, OneOfTwo),
             ["dead-before-upgrade"] = (3, DeadBeforeUpgrade),
             ["begun-by-release"] = (3, BegunByRelease),
@@ -301,6 +302,24 @@ internal static class VoterChangeScenarios
         stage.World.Heal();
         stage.Start("A");
         stage.Until("A knows that it was removed", () => stage['A'].Host!.IsRemoved);
+    }
+
+    /// <summary>A voter that is in touch with a majority does not believe a removed node that is not listed.</summary>
+    private static void Unlisted(Stage stage)
+    {
+        stage.ChangeTo('A', "AB");
+        stage.Crash("A");
+        stage['A'].Unlisted = Stage.Set("C");
+        stage.Start("A");
+        stage.Pass(2000);
+        var (hello, known) = (stage['C'].Host!.Local.Hello, stage['A'].Host!.Local.Hello.Configuration!);
+        var later = known with { ConfigurationEpoch = known.ConfigurationEpoch + 1, Voters = [known.Voters[1]] };
+        var after = stage.Ask('A', async host =>
+        {
+            await host.Local.MeetAsync(hello with { Configuration = later }, isAnswer: false);
+            return host.Local.Hello.Configuration;
+        });
+        if (!known.Equals(after)) throw new Violation(stage.World.Keys[0], "A has taken its voters from C");
     }
 
     /// <summary>
