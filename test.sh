@@ -71,7 +71,7 @@ dotnet --list-sdks 2>/dev/null | grep '^1[0-9]\.' >/dev/null || fail 'The .NET 1
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 export RunAnalyzers=${RunAnalyzers:-false} # also for the tests that build
 # Short-lived processes lose more by optimizing and spinning than they gain. The numbers are hexadecimal.
-[[ -n ${KV_SOAK:-}${KV_SEEDS:-} ]] || export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 \
+[[ $projects == Simulation.Tests && $minutes != 0 ]] || export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 \
   DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=2000 DOTNET_TC_CallCountingDelayMs=64
 
 logs=$PWD/obj/test scratch='' watcher=''
