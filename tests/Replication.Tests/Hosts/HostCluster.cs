@@ -109,6 +109,13 @@ internal sealed class HostCluster : IAsyncDisposable
             && this[name].Status.Nodes.Where(n => names.Contains(n.Node)).All(n => n.State is "self" or "up")),
         state: () => string.Join('\n', names.Select(name => Describe(this[name]))) + string.Join('\n', Fatal));
 
+    /// <summary>
+    /// The nodes prepare their shares just after the cluster has formed. A write that meets this may be refused by some
+    /// replicas: then a blank may take its first revision, or a repair stores it again.
+    /// </summary>
+    public Task SharesPreparedAsync() => Poll.UntilAsync(
+        "all have share terms", () => Hosts.Values.All(host => host.Cluster.Share is not null));
+
     /// <param name="ttl">Milliseconds until the value expires; 0 never.</param>
     public async Task<WriteResult> SetAsync(string at, string key, string text, int ttl = 0)
     {
