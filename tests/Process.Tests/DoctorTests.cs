@@ -149,17 +149,22 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task Nodes_that_have_used_up_their_quota_are_found()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        using var client = cluster.A.NewClient(Poll.Patience);
         cluster.C.Environment["ORLEANSKV_DISK__QUOTAMIB"] = "16";
         await cluster.StartAsync();
         var value = Noise.Json(750_000);
-        for (var i = 0; i < 27; i++) (await cluster.A.Client.PutAsync($"k{i}", value)).MustBe(201);
+        for (var i = 0; i < 27; i++) (await client.PutAsync($"k{i}", value)).MustBe(201);
         await cluster.DiagnoseAsync("warning: C stores no new values: ", "disk.quotaMiB");
 
         cluster.B.Environment["ORLEANSKV_DISK__QUOTAMIB"] = "16";
         await RestartAsync(cluster.B, cluster.Config);
         await cluster.DiagnoseAsync("error: The disk of B, C is nearly full, or its quota is used up: delete keys");
-        (await cluster.A.Client.PutAsync("new", "1")).MustBe(507);
+        // The doctor needs only one node that says so, and the others learn it by their own pings.
+        foreach (var node in cluster.Nodes)
+            await Poll.UntilAsync($"{node.Name} knows of both full disks", async () =>
+                (await node.Client.GetAsync("/_/cluster")).Body.Contains("The disk of B, C", StringComparison.Ordinal));
+        (await client.PutAsync("new", "1")).MustBe(507);
     }
 
     [Fact]

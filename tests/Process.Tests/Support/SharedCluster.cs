@@ -68,8 +68,10 @@ public sealed class BareCluster : SharedCluster
 /// <summary>With deadlines that a busy machine keeps: for tests that expect every request to succeed.</summary>
 public sealed class PatientCluster : SharedCluster
 {
-    protected override LocalCluster New() =>
-        new(timing: JsonSerializer.SerializeToElement(Patient.Timing, JsonSerializerOptions.Web));
+    /// <summary>As the cluster file has it.</summary>
+    public static JsonElement Timing => JsonSerializer.SerializeToElement(Patient.Timing, JsonSerializerOptions.Web);
+
+    protected override LocalCluster New() => new(timing: Timing);
 }
 
 [CollectionDefinition(Name)]
