@@ -13,7 +13,7 @@ public sealed class NginxTests(ITestOutputHelper output) : ClusterTest(output)
     [ProgramFact("nginx")]
     public async Task The_shipped_configuration_keeps_the_contract_and_survives_the_loss_of_a_node()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
         var nodes = await StartAsync(cluster);
         using var nginx = await Nginx.StartAsync(nodes);
         using var http = new HttpClient();
@@ -54,7 +54,8 @@ public sealed class NginxTests(ITestOutputHelper output) : ClusterTest(output)
     [ProgramFact("nginx")]
     public async Task The_client_and_the_manual_work_with_the_defaults_of_nginx_and_rewritten_paths()
     {
-        using var nginx = await Nginx.StartAsync(await StartAsync(NewCluster(hasSilos: false)), text =>
+        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        using var nginx = await Nginx.StartAsync(await StartAsync(cluster), text =>
             new Regex("http://orleanskv;").Replace(
                 Regex.Replace(text, "(proxy_http_version|client_max_body_size) .*", ""), "http://orleanskv/;", 1));
         Assert.Empty(await Transcript.DifferencesAsync("http.md", nginx.Address));
@@ -76,7 +77,8 @@ public sealed class NginxTests(ITestOutputHelper output) : ClusterTest(output)
     [ProgramFact("nginx")]
     public async Task With_TLS_the_proxy_passes_tokens_on_and_has_no_rights_itself()
     {
-        var secured = new SecuredCluster { Nodes = new(hasSilos: false, tls: new { cluster = SecuredCluster.Name }) };
+        var tls = new { cluster = SecuredCluster.Name };
+        var secured = new SecuredCluster { Nodes = new(timing: PatientCluster.Timing, hasSilos: false, tls: tls) };
         await using var cluster = secured.Nodes;
         await secured.OkAsync("certs create");
         foreach (var node in cluster.Nodes) node.Tls = SecuredCluster.With(secured.Own(node.Name));
