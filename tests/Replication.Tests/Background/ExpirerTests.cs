@@ -25,7 +25,6 @@ public sealed class ExpirerTests : IAsyncLifetime
     [Fact]
     public async Task Every_key_is_deleted_once()
     {
-        await _cluster.SharesPreparedAsync();
         var keys = Enumerable.Range(0, 60).Select(i => $"k{i}").ToArray();
         foreach (var key in keys) await _cluster.SetAsync("A", key, "1", ttl: 200);
         await Poll.UntilAsync("all are deleted", () => keys.All(IsDeletedEverywhere));

@@ -99,6 +99,7 @@ public sealed class HistoryTests : IAsyncLifetime
         using var reader = await BackupReader.OpenAsync(_folder["backup"], null, _folder.Path, default);
         Assert.Equal((await _engine.ListPoliciesAsync(Admin, default)).Value, reader.Policies().Policies);
         await _engine.ClearAsync(Admin, header.Totals.HighestRevision, default);
+        await Poll.UntilAsync("A has stored the clear", () => _cluster["A"].Cluster.Terms.Epoch > 1);
         var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([.. reader.Entries()], default);
         Assert.Equal(new(Created: 2, 0, 0, null), restored.Value);
         Assert.Equal(before, await HistoriesAsync());

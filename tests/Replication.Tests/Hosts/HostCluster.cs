@@ -78,6 +78,7 @@ internal sealed class HostCluster : IAsyncDisposable
         foreach (var name in Disks.Keys) await StartAsync(name);
         await ReadyAsync([.. Disks.Keys]);
         await AllVoteAsync();
+        if (Timing.CatchUp == Quick.CatchUp) await SharesPreparedAsync();
     }
 
     /// <summary>A key that the node owns while A, B and C are up.</summary>
@@ -108,13 +109,6 @@ internal sealed class HostCluster : IAsyncDisposable
         $"{string.Join(',', names)} are ready", () => names.All(name => this[name].IsReady
             && this[name].Status.Nodes.Where(n => names.Contains(n.Node)).All(n => n.State is "self" or "up")),
         state: () => string.Join('\n', names.Select(name => Describe(this[name]))) + string.Join('\n', Fatal));
-
-    /// <summary>
-    /// The nodes prepare their shares just after the cluster has formed. A write that meets this may be refused by some
-    /// replicas: then a blank may take its first revision, or a repair stores it again.
-    /// </summary>
-    public Task SharesPreparedAsync() => Poll.UntilAsync(
-        "all have share terms", () => Hosts.Values.All(host => host.Cluster.Share is not null));
 
     /// <param name="ttl">Milliseconds until the value expires; 0 never.</param>
     public async Task<WriteResult> SetAsync(string at, string key, string text, int ttl = 0)
@@ -150,6 +144,13 @@ internal sealed class HostCluster : IAsyncDisposable
     /// <summary>Until then, the nodes may choose different owners for a key.</summary>
     private Task AllVoteAsync() => Poll.UntilAsync(
         "all vote", () => Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));
+
+    /// <summary>
+    /// The nodes prepare their shares just after the cluster has formed. A write that meets this may be refused by some
+    /// replicas: then a blank may take its first revision, or a repair stores it again.
+    /// </summary>
+    private Task SharesPreparedAsync() => Poll.UntilAsync(
+        "all have share terms", () => Hosts.Values.All(host => host.Cluster.Share is not null));
 
     private static string Describe(ReplicaHost host)
     {
