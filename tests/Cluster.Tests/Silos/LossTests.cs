@@ -1,4 +1,6 @@
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
@@ -240,12 +242,21 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     {
         var (store, key) = (Cluster.Store, Cluster.NewKey());
         await store.Client.SetStringAsync(key, "before");
+        // It makes one attempt. A last retry can be cut off by the deadline, and then its outcome is unknown.
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddOrleansKv(
+            orleans => orleans.UseGateways([.. store.Gateways]),
+            o => o.Retry.FirstPause = o.Retry.LongestPause = TimeSpan.FromHours(1));
+        using var host = builder.Build();
+        await host.StartAsync();
+        var client = host.Services.GetRequiredService<IKeyValueClient>();
         foreach (var node in store.Nodes) await node.KillAsync();
-        var brief = TimeSpan.FromSeconds(1);
-        Assert.IsType<ReadResult.Unavailable>(await store.Client.TryGetAsync(key, new() { Deadline = brief }));
+        await Poll.UntilAsync("the client has lost its connections", async () =>
+            await client.TryGetAsync(key) is ReadResult.Unavailable { Reason: var reason }
+            && reason.Contains("no gateway accepts", StringComparison.Ordinal));
 
-        await Assert.ThrowsAsync<ChangeNotAppliedException>(
-            () => store.Client.SetStringAsync(key, "after", new() { Deadline = brief }));
+        await Assert.ThrowsAsync<ChangeNotAppliedException>(() => client.SetStringAsync(key, "after"));
+        await host.StopAsync();
 
         await Cluster.MakeWholeAsync();
         Assert.Equal("before", await store.Client.GetStringAsync(key));
