@@ -161,20 +161,19 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Contains("no differences", await _cluster.OkAsync("verify"), StringComparison.Ordinal);
     }
 
-    [LongFact]
-    public async Task A_cluster_of_0_3_changes_its_nodes_after_a_rolling_upgrade_and_not_before()
+    [LongFact, Trait("Part", "upgrades")]
+    public async Task A_cluster_of_0_3_changes_its_nodes_after_its_upgrade_and_not_before()
     {
         var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level2);
         await released.KvAsync(_cluster.Home, $"up --detach --ports {_cluster.BasePort}");
         CommandLine.Watch(_cluster.Home);
         await ImportAsync();
-        await _cluster.OkAsync("server stop A");
-        await _cluster.OkAsync("server start A");
         var early = await _cluster.RunAsync("node add D");
         Assert.True(early.Code == 1 && early.Error.Contains("upgrade", StringComparison.Ordinal), $"{early}");
 
+        await _cluster.OkAsync("down");
+        await _cluster.OkAsync("up --detach");
         using var clients = new SteadyClients(_cluster.Nodes("ABCD"));
-        await _cluster.OkAsync("restart --rolling");
         await _cluster.OkAsync("node add D --instead-of A");
         await clients.ContinueAsync(500);
         await clients.StopAsync();

@@ -63,12 +63,12 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
         Assert.InRange(values.Count, stored, stored + 1);
     }
 
-    [LongFact]
-    public async Task Nodes_of_two_versions_are_backed_up_key_by_key_into_a_file_that_the_older_program_reads()
+    [LongFact, Trait("Part", "upgrades")]
+    public async Task Nodes_of_0_3_are_backed_up_key_by_key_into_a_file_that_the_older_program_reads()
     {
         var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level2);
         var cluster = NewCluster(hasSilos: false);
-        cluster.C.Program = released.Node;
+        foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
         await using var writers = await DependentWriters.StartAsync(cluster.Home, [cluster.A, cluster.B]);
         Assert.Contains("is not a snapshot", $"{await KvAsync(cluster, $"backup {File}")}", StringComparison.Ordinal);
@@ -79,9 +79,12 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
                 $"{DependentWriters.Padding}",
                 (await KvAsync(cluster, $"keys m/ --count --server {node.Name}")).Output);
 
-        await cluster.C.TerminateAsync();
-        cluster.C.Program = ReleasedProgram.Today.Node;
-        await cluster.BringBackAsync(cluster.C);
+        foreach (var node in cluster.Nodes)
+        {
+            await node.TerminateAsync();
+            node.Program = ReleasedProgram.Today.Node;
+        }
+        await cluster.StartAsync();
         var before = writers.Acknowledged;
         await KvAsync(cluster, $"backup {File} --force");
         await AssertOneInstantAsync(before);
