@@ -55,7 +55,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
             var at = Array.FindIndex(chosen, change => change.Revision == one.Revision);
             Demand(one.Kind == WatchKind.Gap ? at >= next : at == next, $"a watch skips or repeats at {one.Revision}");
             next = at + 1;
-            if (one.Kind == WatchKind.Gap) Demand(count < chosen.Length || IsCoveredLate, "a gap, though all is kept");
+            if (one.Kind == WatchKind.Gap) Demand(MayBeDropped(chosen, at), $"a gap in what is kept: {one.Reason}");
             else Expect(ValueOf(chosen[at]), one.Value, $"the value of {key} at {one.Revision} in a watch");
             if (one.Kind != WatchKind.Gap && i > 0) Expect(events[i - 1].Revision, one.Previous, "the predecessor");
         }
@@ -98,6 +98,9 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
         HistoryCut.NoPolicy => _sent.TryGetValue(oldest.Id, out var sent) ? sent.SentAt < _coveredAt : IsCoveredLate,
         _ => false,
     };
+
+    private bool MayBeDropped(AppliedChange[] chosen, int at) =>
+        count < chosen.Length || IsCoveredLate || _mayBePurged || chosen.Skip(at + 1).Any(IsTake);
 
     private bool IsCoveredLate => _sent.Values.Any(sent => sent.SentAt < _coveredAt);
 
