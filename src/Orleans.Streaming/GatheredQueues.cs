@@ -65,7 +65,7 @@ internal interface IQueueGatherer : IGrainWithIntegerCompoundKey
 }
 
 [Reentrant, GrainType("orleanskv.queuegatherer")]
-internal sealed class QueueGatherer(IServiceProvider services) : Grain, IQueueGatherer
+internal sealed class QueueGatherer(IServiceProvider services) : Grain, IQueueGatherer, IStatelessGrain
 {
     /// <summary>The sender of an older call has stored the entry itself, and the store may forget its id.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);

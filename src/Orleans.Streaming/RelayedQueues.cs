@@ -53,7 +53,7 @@ internal interface IStreamRelay : IGrainWithIntegerKey
 }
 
 [StatelessWorker(1), Reentrant, GrainType("orleanskv.streamrelay")]
-internal sealed class StreamRelay(IServiceProvider services) : Grain, IStreamRelay
+internal sealed class StreamRelay(IServiceProvider services) : Grain, IStreamRelay, IStatelessGrain
 {
     public Task<int> CountAsync(string provider) => QueuesOf(provider).CountAsync(CancellationToken.None);
 

@@ -30,7 +30,7 @@ internal sealed class Deactivations(
 
     public LostStates Lost { get; } = new();
 
-    /// <summary>The grains that were activated, and whose deactivation has not ended.</summary>
+    /// <summary>The activated grains that may have a state, and whose deactivation has not ended.</summary>
     public IEnumerable<GrainId> Active => _active.Keys.OfType<IGrainContext>().Select(grain => grain.GrainId);
 
     /// <summary>Whether a stopping node must keep its replica for these grains.</summary>
@@ -52,7 +52,11 @@ internal sealed class Deactivations(
     public bool IsForStoreEnd(ActivationId activation) =>
         NeedEndingStore && _open.TryGetValue(activation, out var open) && open.IsForStoreEnd;
 
-    public void OnAdded(IActivationWorkingSetMember member) => _active[member] = true;
+    /// <summary>The providers activate grains too; a stopping node uses Orleans' management grain.</summary>
+    public void OnAdded(IActivationWorkingSetMember member)
+    {
+        if (member is not IGrainContext { GrainInstance: IStatelessGrain or IManagementGrain }) _active[member] = true;
+    }
 
     /// <summary>Orleans calls this within the request that causes the deactivation.</summary>
     public void OnDeactivating(IActivationWorkingSetMember member)

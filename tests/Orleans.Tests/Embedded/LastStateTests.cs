@@ -53,11 +53,14 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
         Assert.Contains("the writes of 100 failed (tally/", log);
     }
 
-    /// <summary>The store cannot take the report, so it waits in the silo's folder.</summary>
+    /// <summary>
+    /// The store cannot take the report, so it waits in the silo's folder. One peer is already suspected at the stop,
+    /// so the silo first asks the other to deactivate its grains.
+    /// </summary>
     [Fact]
     public async Task A_silo_that_runs_out_of_time_says_so_in_its_log_its_exit_code_and_at_the_next_start()
     {
-        var (result, log) = await RunAsync("pause 1 2; term 0; exit 0; kill 1 2", 300, "--timeout", "1");
+        var (result, log) = await RunAsync("pause 1; wait 2; pause 2; term 0; exit 0; kill 1 2", 300, "--timeout", "1");
         Assert.Contains("exit codes 1 ", Assert.Single(result));
         Assert.Matches(@"crit: .*\[705\] 100 grains may have lost their last states", log);
         Assert.Matches(@"\[711\] .* has left a report. 100 grains", log);
@@ -107,7 +110,8 @@ public sealed class LastStateTests(ITestOutputHelper output) : IDisposable
         {
             await run.KillAsync();
             var crash = run.Errors.SkipWhile(line => !line.Contains("Unhandled exception")).Take(20);
-            foreach (var line in run.Output.Concat(run.Errors.Take(200)).Concat(crash)) output.WriteLine(line);
+            var log = run.Errors.Where((line, i) => i < 200 || line.Contains("last states"));
+            foreach (var line in run.Output.Concat(log).Concat(crash)) output.WriteLine(line);
         }
     }
 

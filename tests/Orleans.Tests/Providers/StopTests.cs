@@ -7,6 +7,7 @@ using Orleans.Placement;
 using Orleans.Storage;
 using OrleansKv.Client;
 using OrleansKv.Providers.Notices;
+using OrleansKv.Streaming;
 
 namespace OrleansKv.Providers.Tests;
 
@@ -106,6 +107,19 @@ public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
         await UntilLoggedAsync("has left a report. 7 grains may have lost their last states");
         await Poll.UntilAsync(
             "it expires", async () => await KeysAsync(SiloNotice.Losses) is [{ ExpiresAt: not null }]);
+    }
+
+    [Fact]
+    public async Task The_grains_that_the_providers_activate_do_not_count_as_lost()
+    {
+        var silo = await StartSiloAsync(s => s.AddOrleansKvGrainStorageAsDefault().AddOrleansKvStreams("events"));
+        var grains = silo.Services.GetRequiredService<IGrainFactory>();
+        await grains.GetGrain<IManagementGrain>(0).GetHosts();
+        await grains.GetGrain<IStreamRelay>(0).CountAsync("events");
+        await grains.GetGrain<IQueueGatherer>(0, "events").TryAppendAsync([], "too old", default);
+        await Last(silo, Service).AddAsync();
+        await silo.StopAsync(new CancellationToken(canceled: true)).Soon();
+        Assert.StartsWith("Critical: 1 grains ", Assert.Single(Log.Lines, line => line.Contains("last states")));
     }
 
     [Fact]
