@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using OrleansKv.Embedded;
+using Xunit.Abstractions;
 
 namespace OrleansKv.Providers.Tests.Embedded;
 
@@ -12,9 +13,10 @@ namespace OrleansKv.Providers.Tests.Embedded;
 /// such as "ABC +BC" or "_BC -B", where "_" is an empty entry.
 /// </summary>
 [Tier(2)]
-public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
+public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, ILoggerProvider
 {
     private const int Letters = 6;
+    private const int Grains = 20;
 
     private readonly TempFolder _folder = new();
     private readonly int _ports = FreePorts.NextRange(2 * Letters);
@@ -176,6 +178,7 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
 
     public async Task DisposeAsync()
     {
+        output.WriteLine(Logs());
         await StopAsync(string.Concat(_silos.Keys));
         _folder.Dispose();
     }
@@ -205,11 +208,16 @@ public sealed class NodeChangeTests : IAsyncLifetime, ILoggerProvider
     private Task<TimeSpan> CompleteAsync(string silos) => LoggedAsync($"complete: the store is on {Names(silos)}.");
 
     /// <summary>Each of some grains must have had all earlier rounds.</summary>
-    private async Task AddAsync(char silo, long round)
+    /// <remarks>
+    /// Each concurrent call takes a TLS handshake with every node that it tries, and here six hosts share the
+    /// processors of one.
+    /// </remarks>
+    private Task AddAsync(char silo, long round)
     {
         var grains = _silos[silo].Host.Services.GetRequiredService<IGrainFactory>();
-        var balances = Enumerable.Range(0, 20).Select(key => grains.GetGrain<ISavingsGrain>($"{key}").AddAsync(1));
-        Assert.All(await Task.WhenAll(balances).Soon(), balance => Assert.Equal(round, balance));
+        var together = new ParallelOptions { MaxDegreeOfParallelism = _hasTls && _hasHttp ? 4 : Grains };
+        return Parallel.ForAsync(0, Grains, together, async (key, _) =>
+            Assert.Equal(round, await grains.GetGrain<ISavingsGrain>($"{key}").AddAsync(1).Soon()));
     }
 
     private async Task DeployAsync(string silos, string deployment, string? awaited = null)
