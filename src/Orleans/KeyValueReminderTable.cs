@@ -3,8 +3,18 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers;
 
 /// <summary>One key for each reminder, in the order of the hashes of their grains. The ETag is the revision.</summary>
+#pragma warning disable CA1001 // the semaphore has no wait handle
 internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTable
+#pragma warning restore CA1001
 {
+    /// <summary>
+    /// Whenever a silo joins or leaves, every silo reads its 30 ranges at once. Over HTTP, each would open a connection
+    /// to every node that it tries, and the TLS handshakes would delay the requests of grains.
+    /// </summary>
+    public const int ConcurrentRanges = 3;
+
+    private readonly SemaphoreSlim _slots = new(ConcurrentRanges);
+
     public Task StartAsync(CancellationToken cancellationToken = default) =>
         store.GetAsync(ProviderKeys.Probe, cancellationToken);
 
@@ -32,7 +42,15 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
         var entries = begin < end
             ? Between(begin, end, cancellationToken)
             : Between(begin, null, cancellationToken).Concat(Between(null, end, cancellationToken));
-        return new(await entries.Select(Show).ToListAsync(cancellationToken));
+        await _slots.WaitAsync(cancellationToken);
+        try
+        {
+            return new(await entries.Select(Show).ToListAsync(cancellationToken));
+        }
+        finally
+        {
+            _slots.Release();
+        }
     }
 
     public async Task<ReminderEntry?> ReadRow(

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace OrleansKv.Providers.Tests;
 
 /// <summary>What Orleans' test kit for reminder tables demands.</summary>
@@ -85,6 +87,31 @@ public sealed class ReminderTests(StoreCluster cluster) : ProviderTest(cluster)
         await Storage().WriteStateAsync("balance", Grain(), new GrainState<Balance>(new()));
         await Table.TestOnlyClearTable();
         Assert.StartsWith("state/", Assert.Single(await KeysAsync()).Key);
+    }
+
+    [Fact]
+    public async Task The_ranges_of_a_silo_share_a_few_connections_also_after_reads_were_canceled()
+    {
+        var (answer, connections) = (new TaskCompletionSource(), new ConcurrentBag<(int Node, string Id)>());
+        using var stop = new CancellationTokenSource();
+        Cluster.Fault = (context, next) => StoreCluster.IsListing(context) ? answer.Task : next();
+        var reading = ReadAllAsync(stop.Token);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading.Soon());
+        answer.SetResult();
+
+        Cluster.Fault = (context, next) =>
+        {
+            if (StoreCluster.IsListing(context)) connections.Add((context.Connection.LocalPort, context.Connection.Id));
+            return next();
+        };
+        await ReadAllAsync(CancellationToken.None).Soon();
+        // The canceled reads, and the client's questions about the cluster, have opened some too.
+        var most = connections.Distinct().CountBy(connection => connection.Node).Max(node => node.Value);
+        Assert.InRange(most, 1, 4 * KeyValueReminderTable.ConcurrentRanges);
+
+        Task ReadAllAsync(CancellationToken cancellation) =>
+            Task.WhenAll(Enumerable.Range(0, 90).Select(i => Table.ReadRows((uint)i, (uint)i + 1, cancellation)));
     }
 
     private static ReminderEntry Entry(GrainId grain, string name, int minutes = 1) =>
