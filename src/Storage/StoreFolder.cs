@@ -24,29 +24,19 @@ internal sealed class StoreFolder : IDisposable
     public string Path { get; }
 
     /// <summary>The size of the files of the database; 0 if its folder was deleted.</summary>
-    public long DiskBytes
-    {
-        get
-        {
-            try
-            {
-                return new DirectoryInfo(DatabaseIn(Path)).EnumerateFiles().Sum(LengthOf);
-            }
-            catch (DirectoryNotFoundException)
-            {
-                return 0;
-            }
-        }
-    }
+    public long DiskBytes => SizeOf(_ => true);
 
-    /// <param name="withStore">Whether the size of the store is wanted; otherwise it is 0.</param>
+    /// <summary>The size of the database's logs, manifest and options: all but its tables and blob files.</summary>
+    public long OverheadBytes => SizeOf(file => file.Extension is not (".sst" or ".blob"));
+
+    /// <summary>The free space and the size of the disk. The size of the store is left 0.</summary>
     /// <exception cref="StoreException">The folder was moved away.</exception>
-    public DiskUse MeasureUse(bool withStore)
+    public DiskUse MeasureUse()
     {
         try
         {
             var disk = DiskSpace.Of(Path);
-            return new(withStore ? DiskBytes : 0, disk.FreeBytes, disk.TotalBytes);
+            return new(StoreBytes: 0, disk.FreeBytes, disk.TotalBytes);
         }
         catch (DriveNotFoundException e)
         {
@@ -136,6 +126,18 @@ internal sealed class StoreFolder : IDisposable
     }
 
     private static string LockIn(string path) => System.IO.Path.Combine(path, "store.lock");
+
+    private long SizeOf(Func<FileInfo, bool> isCounted)
+    {
+        try
+        {
+            return new DirectoryInfo(DatabaseIn(Path)).EnumerateFiles().Where(isCounted).Sum(LengthOf);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return 0;
+        }
+    }
 
     /// <returns>0 when the file was deleted meanwhile.</returns>
     private static long LengthOf(FileInfo file)

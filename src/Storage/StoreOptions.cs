@@ -82,18 +82,24 @@ public sealed record StoreOptions
     /// for a full disk gets room only by that. The largest part are four files of rows from memory that are merged with
     /// the first level. With a small reserve on a large disk they are larger, or there would be too many files.
     /// </summary>
+    /// <remarks>Logs and unmerged files count against a quota, so each gets only a small share of it.</remarks>
     internal StoreOptions On(long diskBytes)
     {
         var usual = Math.Min(UsualReserve, Default.ReserveOn(diskBytes));
         var reserve = Math.Max(Math.Max(MinReserve, usual), ReserveOn(diskBytes));
+        var logs = WithinQuota(reserve / 4, parts: 16);
         return this with
         {
-            MemtableBytes = Math.Min(MemtableBytes, reserve / 8),
-            LogBytes = Math.Min(LogBytes, reserve / 4),
-            LevelBytes = Math.Min(LevelBytes, reserve / 4),
-            HasSpareLog = LogBytes <= reserve / 4,
+            MemtableBytes = Math.Min(MemtableBytes, logs / 2),
+            LogBytes = Math.Min(LogBytes, logs),
+            LevelBytes = Math.Min(LevelBytes, WithinQuota(reserve / 4, parts: 4)),
+            HasSpareLog = HasSpareLog && LogBytes <= logs,
         };
     }
+
+    /// <summary>Limits a size to the quota divided by <paramref name="parts"/>, if there is a quota.</summary>
+    internal long WithinQuota(long bytes, int parts) =>
+        QuotaBytes is { } quota ? Math.Min(bytes, quota / parts) : bytes;
 
     /// <summary>The memory that each of the <see cref="BallotFingerprints"/> takes.</summary>
     internal const int FingerprintBytes = 16;

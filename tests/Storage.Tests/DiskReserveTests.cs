@@ -72,7 +72,8 @@ public class DiskReserveTests
     [Theory]
     [InlineData(100, DiskRoom.Ample)]
     [InlineData(101, DiskRoom.Low)]
-    [InlineData(165, DiskRoom.Full)]
+    [InlineData(125, DiskRoom.Low)]
+    [InlineData(126, DiskRoom.Full)]
     [InlineData(5000, DiskRoom.Full)]
     public void A_quota_refuses_values_and_neither_deletes_nor_compactions(long used, DiskRoom expected)
     {
@@ -80,6 +81,24 @@ public class DiskReserveTests
         var reserve = Reserve(new() { QuotaBytes = 100 * MiB });
         Assert.Equal(expected, reserve.Room);
         Assert.True(expected == DiskRoom.Ample || reserve.Spare >= 200 * MiB);
+    }
+
+    [Theory]
+    [InlineData(32, 31)]
+    [InlineData(64, 62)]
+    [InlineData(10_000, 9968)]
+    public void Values_are_accepted_again_a_little_below_any_quota(long quota, long accepted)
+    {
+        var reserve = Reserve(new() { QuotaBytes = quota * MiB });
+        Assert.Equal(DiskRoom.Full, RoomAt(2 * quota));
+        Assert.Equal(DiskRoom.Low, RoomAt(accepted + 1));
+        Assert.Equal(DiskRoom.Ample, RoomAt(accepted));
+
+        DiskRoom RoomAt(long used)
+        {
+            _use = _use with { StoreBytes = used * MiB };
+            return RoomWith(reserve, free: 1000);
+        }
     }
 
     [Theory]

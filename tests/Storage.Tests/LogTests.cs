@@ -140,7 +140,7 @@ public sealed class LogTests : IDisposable
     }
 
     private static RocksStore Open(TempFolder folder, bool isRecycled) => RocksStore.Open(
-        folder.Path, Samples.A, isRecycled ? Samples.Tiny : Samples.Tiny with { QuotaBytes = 512 * 1024 });
+        folder.Path, Samples.A, Samples.Tiny with { HasSpareLog = isRecycled });
 
     private static string NewestLog(TempFolder folder) => Directory.GetFiles(folder.Database, "*.log").Max()!;
 

@@ -10,13 +10,7 @@ public sealed class SpaceTests : IDisposable
 {
     private const int MiB = 1 << 20;
 
-    private static readonly StoreOptions Options = new()
-    {
-        QuotaBytes = 12 * MiB,
-        ReserveBytes = 4 * MiB,
-        MemtableBytes = 2 * MiB,
-        LogBytes = 4 * MiB,
-    };
+    private static readonly StoreOptions Options = new() { QuotaBytes = 12 * MiB };
 
     private readonly TempFolder _folder = new();
 
@@ -114,7 +108,7 @@ public sealed class SpaceTests : IDisposable
     [Fact]
     public void A_scrub_gives_way_before_values_are_refused()
     {
-        using var store = RocksStore.Open(_folder.Path, Samples.A, Options);
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Options with { ReserveBytes = 4 * MiB });
         using var scrub = store.BeginScrub();
         var keys = 0;
         for (; !store.IsShortOfSpace; keys++)
@@ -150,7 +144,7 @@ public sealed class SpaceTests : IDisposable
             measured++;
             throw new IOException("The device is gone.");
         });
-        using var reclaimer = new SpaceReclaimer(database, reserve, time);
+        using var reclaimer = new SpaceReclaimer(database, reserve, Options with { Time = time });
         time.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(1, measured);
     }

@@ -118,6 +118,10 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Bytes of the files that hold the registers, superseded records included.</summary>
     public long RegisterBytes => Number("rocksdb.live-blob-file-size") + Number("rocksdb.live-sst-files-size");
 
+    /// <summary>Bytes of the tables and blob files of all families, without those still being written.</summary>
+    public long DataBytes => RegisterBytes
+        + Number("rocksdb.live-sst-files-size", Changes) + Number("rocksdb.live-sst-files-size", Meta);
+
     /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
@@ -262,11 +266,12 @@ internal sealed class RocksDatabase : IDisposable
         files.TakeWhile(file => (spare -= file.Length) >= 0).Count();
 
     /// <returns>0 once the database is closed.</returns>
-    private long Number(string property)
+    private long Number(string property, Family? family = null)
     {
+        family ??= Registers;
         var number = 0UL;
         Interlocked.Increment(ref _uses);
-        if (!_isClosed) _ = rocksdb_property_int_cf(_database, Registers.Handle, property, out number);
+        if (!_isClosed) _ = rocksdb_property_int_cf(_database, family.Handle, property, out number);
         Interlocked.Decrement(ref _uses);
         return (long)number;
     }

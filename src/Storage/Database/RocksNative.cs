@@ -335,6 +335,9 @@ internal static partial class RocksNative
     public static partial void rocksdb_options_set_max_log_file_size(nint options, nuint value);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_manifest_file_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_options_set_sst_file_manager(nint options, nint manager);
 
     [LibraryImport(Library)]

@@ -12,7 +12,6 @@ internal sealed class RocksOptions : IDisposable
     private const int SkipDamaged = 3;
     private const int Warnings = 2;
     private const int BitsPerKey = 10; // of the bloom filters: 1% of false positives
-    private const int SmallQuota = 8; // times the size of the logs
     private const int FilesOfLevel = 8;
     private const int MiB = 1024 * 1024;
     private const int ManyFiles = 64 * 1024;
@@ -66,18 +65,22 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_advise_random_on_open(handle, 0);
         // A log that is written over an older one has its size and its blocks already, so a sync writes only data. The
         // spare log takes up to LogBytes, which a small disk or quota has no room for.
-        var hasRoom = options.HasSpareLog
-            && (options.QuotaBytes is not { } quota || quota >= SmallQuota * options.LogBytes);
-        rocksdb_options_set_recycle_log_file_num(handle, hasRoom ? 1u : 0u);
+        rocksdb_options_set_recycle_log_file_num(handle, options.HasSpareLog ? 1u : 0u);
         // On a full disk, space that is allocated in advance is missing elsewhere.
         rocksdb_options_set_allow_fallocate(handle, 0);
-        rocksdb_options_set_max_background_jobs(handle, 2);
+        // One flush and two compactions. Reclaiming space can occupy one for minutes, and commits stall if new files
+        // are not merged meanwhile. RocksDB starts the second one only when those files pile up.
+        rocksdb_options_set_max_background_jobs(handle, 3);
         rocksdb_options_set_bytes_per_sync(handle, MiB);
         rocksdb_options_set_stats_dump_period_sec(handle, 0);
         rocksdb_options_set_stats_persist_period_sec(handle, 0);
         rocksdb_options_set_info_log_level(handle, Warnings);
         rocksdb_options_set_keep_log_file_num(handle, 2);
-        rocksdb_options_set_max_log_file_size(handle, MiB);
+        var bookkeepingBytes = (nuint)options.WithinQuota(MiB, parts: 128);
+        rocksdb_options_set_max_log_file_size(handle, bookkeepingBytes);
+        // Every flush and compaction appends to the manifest, which by default is rewritten only at 1 GiB. For a store
+        // of many files, RocksDB raises this limit to six times the size of a new manifest.
+        rocksdb_options_set_max_manifest_file_size(handle, bookkeepingBytes);
         return handle;
     }
 

@@ -15,7 +15,7 @@ public sealed class LockedStore : IDisposable
 
     private LockedStore(StoreFolder folder, StoreOptions options)
     {
-        (_folder, _options) = (folder, options.On(folder.MeasureUse(withStore: false).DiskBytes));
+        (_folder, _options) = (folder, options.On(folder.MeasureUse().DiskBytes));
         Inspect();
     }
 
@@ -59,7 +59,7 @@ public sealed class LockedStore : IDisposable
         ObjectDisposedException.ThrowIf(_folder is null, this);
         if (Found is not null && Found.Identity.Node != node)
             throw StoreErrors.OtherNode(_folder.Path, Found.Identity.Node);
-        var (_, free, disk) = _folder.MeasureUse(withStore: false);
+        var (_, free, disk) = _folder.MeasureUse();
         var reserve = _options.ReserveOn(disk);
         var ballast = _options.HasBallast ? new Ballast(_folder.Path, reserve / 2) : null;
         ballast?.Adjust(free, surplus: free - reserve);

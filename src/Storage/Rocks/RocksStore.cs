@@ -49,7 +49,7 @@ public sealed class RocksStore : IAcceptorStore
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);
         _reserve = new(options, Measure, ballast);
-        _reclaimer = new(_database, _reserve, options.Time);
+        _reclaimer = new(_database, _reserve, options);
     }
 
     public StoreIdentity Identity { get; }
@@ -90,7 +90,7 @@ public sealed class RocksStore : IAcceptorStore
     public bool IsMostlySorted => _database.IsMostlySorted;
 
     /// <summary>The free space and the size of the disk, measured at each call.</summary>
-    public DiskUse Use => _folder.MeasureUse(withStore: false);
+    public DiskUse Use => _folder.MeasureUse();
 
     /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
     public Action<TimeSpan>? Synced { get; set; }
@@ -377,8 +377,13 @@ public sealed class RocksStore : IAcceptorStore
     private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
         _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
 
-    private DiskUse Measure() =>
-        _database.LimitCompactions(_folder.MeasureUse(withStore: _options.QuotaBytes is not null));
+    private DiskUse Measure()
+    {
+        var disk = _database.LimitCompactions(_folder.MeasureUse());
+        if (_options.QuotaBytes is null) return disk;
+        // The output of a compaction counts once it replaces the input. Otherwise making room would use up the quota.
+        return disk with { StoreBytes = _database.DataBytes + _folder.OverheadBytes };
+    }
 
     /// <summary>Reads a row for the one thread that commits.</summary>
     private StoredRow? RowForWriter(Key key) =>

@@ -13,6 +13,9 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
 
     private readonly Lock _lock = new();
     private volatile int _room;
+    private volatile DiskRoom _roomOnDisk;
+    private volatile DiskRoom _roomInQuota;
+    private long _quotaLeft = long.MaxValue;
     private long _reserve;
     private long _spare;
     private long _left = long.MaxValue;
@@ -20,7 +23,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     private volatile bool _isMeasured;
     private long _writtenSince;
 
-    /// <summary>The room on the disk, at most 0.1 s old, or a sixteenth of the reserve in written bytes.</summary>
+    /// <summary>The room on the disk, at most 0.1 s old, or one <see cref="Step"/> in written bytes.</summary>
     /// <remarks>
     /// It does not throw, because requests and pings ask for it. If the folder is gone, the next commit measures again,
     /// and its failure stops the node.
@@ -65,9 +68,18 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
         }
     }
 
+    /// <summary>Bytes up to the quota at the last measurement; <see cref="long.MaxValue"/> without a quota.</summary>
+    public long QuotaLeft => Volatile.Read(ref _quotaLeft);
+
+    /// <summary>Whether values are refused only because of the quota: the disk itself has room.</summary>
+    public bool IsOnlyOverQuota => Room != DiskRoom.Ample && _roomOnDisk == DiskRoom.Ample;
+
+    /// <summary>The growth that is worth a new look: a sixteenth of the reserve, or of a smaller quota.</summary>
+    public long Step => options.WithinQuota(Volatile.Read(ref _reserve) / 16, parts: 16);
+
     /// <summary>Whether the disk is nearly full, and has lost more room than an idle node takes meanwhile.</summary>
     /// <param name="left">An earlier <see cref="Left"/>.</param>
-    public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - (Volatile.Read(ref _reserve) / 16);
+    public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - Step;
 
     /// <summary>
     /// Whether the disk is losing its last room. It is true a little sooner than <see cref="HasShrunkSince"/>, before
@@ -82,7 +94,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// <summary>Counts what a commit wrote.</summary>
     public void Wrote(long bytes)
     {
-        if (Interlocked.Add(ref _writtenSince, bytes) > Volatile.Read(ref _reserve) / 16) Measure();
+        if (Interlocked.Add(ref _writtenSince, bytes) > Step) Measure();
     }
 
     private void Measure()
@@ -98,21 +110,47 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             var usable = now.IsCompacting ? now.FreeBytes : Unclaimed(now);
             if (ballast?.Adjust(usable, surplus: Unclaimed(now) - _reserve) == true) now = use();
             var (free, unclaimed) = (now.FreeBytes, Unclaimed(now));
-            var left = options.QuotaBytes is { } quota ? Math.Min(free, _reserve + quota - now.StoreBytes) : free;
-            var forValues = Math.Min(left, unclaimed);
-            _room = (int)(IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
-                : IsBelow(forValues, 6, DiskRoom.Full) ? DiskRoom.Full
-                : IsBelow(forValues, 8, DiskRoom.Low) ? DiskRoom.Low
-                : DiskRoom.Ample);
+            _roomOnDisk = IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
+                : IsBelow(unclaimed, 6, DiskRoom.Full) ? DiskRoom.Full
+                : IsBelow(unclaimed, 8, DiskRoom.Low) ? DiskRoom.Low
+                : DiskRoom.Ample;
+            var left = free;
+            if (options.QuotaBytes is { } quota)
+            {
+                Volatile.Write(ref _quotaLeft, quota - now.StoreBytes);
+                _roomInQuota = RoomInQuota();
+                left = Math.Min(free, _reserve + _quotaLeft);
+            }
+            _room = Math.Max((int)_roomOnDisk, (int)_roomInQuota);
             Volatile.Write(ref _left, left);
-            var kept = _room == (int)DiskRoom.Ample ? _reserve : _reserve / 8;
-            var spare = Math.Max(0, Math.Min(free, Math.Max(left, _reserve)) - kept);
-            Volatile.Write(ref _spare, IsBelow(unclaimed, 8, DiskRoom.Low) ? Math.Min(spare, _reserve / 2) : spare);
+            Volatile.Write(ref _spare, SpareOf(free));
 
             // What was refused is accepted again only with an eighth more, or it would change at every commit.
             bool IsBelow(long bytes, int eighths, DiskRoom room) =>
-                bytes < _reserve * (eighths + (_room >= (int)room ? 1 : 0)) / 8;
+                bytes < _reserve * (eighths + (_roomOnDisk >= room ? 1 : 0)) / 8;
         }
+    }
+
+    /// <summary>
+    /// Applies the margins of the disk to the quota. They shrink with a small quota, which they could otherwise exceed:
+    /// then not even an empty store would accept values again.
+    /// </summary>
+    private DiskRoom RoomInQuota()
+    {
+        var overdraft = options.WithinQuota(_reserve / 4, parts: 4);
+        var recovery = options.WithinQuota(_reserve / 8, parts: 32);
+        if (_quotaLeft + overdraft < (_roomInQuota >= DiskRoom.Full ? recovery : 0)) return DiskRoom.Full;
+        return _quotaLeft < (_roomInQuota >= DiskRoom.Low ? recovery : 0) ? DiskRoom.Low : DiskRoom.Ample;
+    }
+
+    private long SpareOf(long free)
+    {
+        if (_roomOnDisk != DiskRoom.Ample) return Math.Clamp(free - (_reserve / 8), 0, _reserve / 2);
+        var kept = _roomInQuota == DiskRoom.Ample ? _reserve : _reserve / 8;
+        // A compaction may exceed the quota, or a store that has reached it could never shrink. It needs room for one
+        // merge and a few files of large records, however small the reserve is.
+        var allowed = Math.Max(_quotaLeft, Math.Max(_reserve, 2 * options.LevelBytes));
+        return Math.Clamp(free - kept, 0, allowed);
     }
 
     /// <summary>

@@ -4,7 +4,8 @@ namespace OrleansKv.Storage;
 /// <remarks>
 /// The database is compacted when superseded records take more than half of the space that records take, and 64 MiB
 /// more; while the disk is nearly full, when they take a 64th and 1 MiB. So the store takes at most about twice what
-/// its live records take.
+/// its live records take. Under a quota it is also compacted when they take more than is left of the quota, so that
+/// overwrites alone do not use it up.
 ///
 /// Each time, live records are copied out of the oldest quarter of their files, where the fewest are left. On a nearly
 /// full disk it is as many files as fit into the free space, so that a little space makes more. RocksDB's own
@@ -27,11 +28,18 @@ internal sealed class SpaceReclaimer : IDisposable
 
     private readonly RocksDatabase _database;
     private readonly DiskReserve _reserve;
+    private readonly StoreOptions _options;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly Lock _lock = new();
     private long _live;
     private long _shrunkMeanwhile;
+
+    /// <summary>Uncompressed bytes that were superseded since the last compaction began.</summary>
+    private long _supersededSince;
+
+    /// <summary>Bytes that were committed since a commit last woke the timer. For the thread that commits.</summary>
+    private long _writtenSinceWake;
     private volatile bool _isExact; // otherwise more may be superseded than is known: there was no compaction yet
     private int _isSwept;
     private long? _failedAt; // it returned nothing
@@ -39,15 +47,22 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool _mayHaveOldFiles;
     private bool _isDisposed;
 
-    public SpaceReclaimer(RocksDatabase database, DiskReserve reserve, TimeProvider time)
+    public SpaceReclaimer(RocksDatabase database, DiskReserve reserve, StoreOptions options)
     {
-        (_database, _reserve, _time, _live) = (database, reserve, time, database.LiveBytes);
+        _database = database;
+        _reserve = reserve;
+        _options = options;
+        _time = options.Time;
+        _live = database.LiveBytes;
         _mayHaveOldFiles = _live > Slack;
-        _timer = time.CreateTimer(_ => StartIfDue(), null, Pause, Pause);
+        _timer = _time.CreateTimer(_ => StartIfDue(), null, Pause, Pause);
     }
 
     /// <summary>The disk is nearly full, and space could be returned.</summary>
     public bool IsUrgent => _reserve.Room != DiskRoom.Ample && IsDue();
+
+    /// <summary>The fewest bytes that are worth returning.</summary>
+    private long SmallestGain => _options.WithinQuota(LowSlack, parts: 64);
 
     /// <param name="written">Bytes of the records of a commit.</param>
     /// <param name="superseded">Bytes of the records that it replaced or erased.</param>
@@ -55,6 +70,14 @@ internal sealed class SpaceReclaimer : IDisposable
     {
         Interlocked.Add(ref _live, written - superseded);
         Interlocked.Add(ref _shrunkMeanwhile, superseded - written);
+        Interlocked.Add(ref _supersededSince, superseded);
+        if (_options.QuotaBytes is null) return;
+
+        // Clients can fill a small quota between two ticks of the timer.
+        _writtenSinceWake += written;
+        if (_writtenSinceWake < _reserve.Step || _reserve.Room != DiskRoom.Ample) return;
+        _writtenSinceWake = 0;
+        _timer.Change(TimeSpan.Zero, Pause);
     }
 
     /// <summary>Nearly all records were erased at once: a compaction is due, and copies little.</summary>
@@ -81,10 +104,12 @@ internal sealed class SpaceReclaimer : IDisposable
     {
         lock (_lock)
         {
-            if (_isDisposed || !_running.IsCompleted || _database.HasSnapshots) return;
-            if (_failedAt is { } failed && _time.GetElapsedTime(failed) < PauseWithoutSuccess) return;
+            if (_isDisposed || !_running.IsCompleted) return;
             try
             {
+                // While values are refused, no commit fills the memtables, so their log would never be deleted.
+                if (_reserve.IsOnlyOverQuota && _database.MemoryBytes > SmallestGain) _database.Flush(waits: false);
+                if (_database.HasSnapshots || IsPausing()) return;
                 if (Plan() is not var (share, spare)) return;
                 // A thread of its own: it is blocked for as long as the compaction takes.
                 _running = Task.Factory.StartNew(
@@ -100,9 +125,16 @@ internal sealed class SpaceReclaimer : IDisposable
     }
 
     /// <param name="stored">Bytes of the files that hold the records.</param>
-    internal static bool IsWorthwhile(long superseded, long stored, DiskRoom room) => room == DiskRoom.Ample
-        ? superseded > Slack + (stored / 2)
-        : superseded > LowSlack + (stored / 64);
+    internal static bool IsWorthwhile(long superseded, long stored, DiskRoom room, long smallestGain = LowSlack) =>
+        room == DiskRoom.Ample ? superseded > Slack + (stored / 2) : superseded > smallestGain + (stored / 64);
+
+    private bool IsWorthwhileWhenShort(long superseded) =>
+        IsWorthwhile(superseded, _database.RegisterBytes, DiskRoom.Low, SmallestGain);
+
+    /// <summary>Whether the last compaction returned nothing, and another one would do no better yet.</summary>
+    private bool IsPausing() =>
+        _failedAt is { } failed && _time.GetElapsedTime(failed) < PauseWithoutSuccess
+        && !(IsDueForQuota() && IsWorthwhileWhenShort(Volatile.Read(ref _supersededSince)));
 
     /// <returns>Which share of the files to copy, and the bytes that this may use; null if nothing is due.</returns>
     private (double Share, long Spare)? Plan()
@@ -110,6 +142,7 @@ internal sealed class SpaceReclaimer : IDisposable
         // Commits are counted uncompressed, so the count outgrows the files. Deletes then make a compaction due early.
         var excess = Volatile.Read(ref _live) - _database.MemoryBytes - _database.LiveBytes;
         if (excess > 0) Interlocked.Add(ref _live, -excess);
+        if (IsDueForQuota()) return (1, _reserve.Spare);
         if (IsDue()) return (_reserve.Room == DiskRoom.Ample ? OldestShare : 1, _reserve.Spare);
         if (!_mayHaveOldFiles || _reserve.Room != DiskRoom.Ample) return null;
         var (old, spare) = (_database.UncompressedShare(), _reserve.Spare / 2); // the other half is for clients
@@ -124,11 +157,24 @@ internal sealed class SpaceReclaimer : IDisposable
         return IsWorthwhile(stored - Volatile.Read(ref _live), stored, room);
     }
 
+    private bool IsDueForQuota()
+    {
+        var superseded = _database.RegisterBytes - Volatile.Read(ref _live);
+        // That estimate misses what was overwritten during a compaction. Later merges correct it, but a store that
+        // refuses values has none.
+        if (_reserve.IsOnlyOverQuota)
+            return IsWorthwhileWhenShort(Math.Max(superseded, Volatile.Read(ref _supersededSince)));
+        return superseded > _reserve.QuotaLeft && IsWorthwhileWhenShort(superseded);
+    }
+
     private void Run(double share, long spare)
     {
         var stored = _database.RegisterBytes;
         Interlocked.Exchange(ref _shrunkMeanwhile, 0);
-        var copied = _database.Compact(share, spare, withChanges: Interlocked.Exchange(ref _isSwept, 0) == 1);
+        Interlocked.Exchange(ref _supersededSince, 0);
+        var isSwept = Interlocked.Exchange(ref _isSwept, 0) == 1;
+        // With small values, the index of changes takes as much of a quota as the registers do.
+        var copied = _database.Compact(share, spare, withChanges: isSwept || _options.QuotaBytes is not null);
         if (copied is not null)
         {
             // What was written meanwhile is in files now, for the most part. Later compactions find what it replaced.
@@ -136,7 +182,7 @@ internal sealed class SpaceReclaimer : IDisposable
             _isExact = true;
         }
         _mayHaveOldFiles &= copied > 0; // without room, it is tried again after the next start
-        var isUseful = copied > 0 || stored - _database.RegisterBytes > LowSlack;
+        var isUseful = copied > 0 || stored - _database.RegisterBytes > SmallestGain;
         _failedAt = isUseful ? null : _time.GetTimestamp();
     }
 }

@@ -94,12 +94,16 @@ public sealed class ScrubberTests : IAsyncDisposable
     [Fact]
     public async Task A_pass_ends_early_while_its_files_keep_a_full_disk_full()
     {
+        _store.PutAll(Samples.Keys(Rows), 2, new string('y', 1000));
+        _store.Put(Samples.Key(0), Samples.Accepted(3, Noise.Json(900_000))); // dwarfs the files that a start adds
+        _store.Dispose();
+        _store = Open(); // which deletes the logs
+        var quota = _store.DiskBytes * 9 / 10;
         _store.Dispose();
         // A clock that stands still: the store does not return the space by itself.
-        _store = Open(new() { QuotaBytes = 1, ReserveBytes = 400 << 20, Time = new FakeTimeProvider() });
+        _store = Open(new() { QuotaBytes = quota, Time = new FakeTimeProvider() });
         _scrubber = Make();
         Assert.Equal(DiskRoom.Low, _store.Room);
-        _store.PutAll(Samples.Keys(Rows), 2, new string('y', 1000));
         Start();
         await PassUntilAsync("it ends", () => _scrubber.Status.LastEnd is not null, TimeSpan.FromSeconds(10));
         Assert.Contains("nearly full", _scrubber.Status.LastProblem, StringComparison.Ordinal);
