@@ -14,6 +14,7 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
     private const int BatchArgument = 2;
     private const int TokenArgument = 3;
 
+    private readonly FailureStreak _streak = new(queue.Rules.GiveUp, secondChance: queue.Rules.Report);
     private Task _question = Task.CompletedTask;
     private bool _hasAnswered;
 
@@ -52,9 +53,12 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
             _replay = default;
             await queue.SaveAsync().WaitAsync(queue.Stopping);
         }
+        if (_streak.Skips(batches[^1].Stored.SentAt))
+            await GiveUpAsync(batches, $"Not attempted, because the events before it failed: {_streak.LastError}");
         for (var began = Now; cursor.IsHeld;)
         {
             if (_failures > 0) await Task.Delay(Pause(), RealTime.Clock, queue.Stopping);
+            var attemptedAt = Now;
             try
             {
                 if (cursor.IsHeld) await AttemptAsync(SendAsync(), batches[0]);
@@ -63,7 +67,7 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
             catch (Exception e) when (e is not OutOfMemoryException)
             {
                 queue.Stopping.ThrowIfCancellationRequested();
-                if (cursor.IsHeld && await NoteFailureAsync(batches, e, began)) throw;
+                if (cursor.IsHeld && await NoteFailureAsync(batches, e, began, attemptedAt)) throw;
             }
         }
         call.Result = null;
@@ -97,6 +101,7 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         else
         {
             (_answer, _hasAnswered) = (null, true);
+            _streak.End();
             Pass(first);
         }
     }
@@ -109,7 +114,7 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
     }
 
     /// <returns>Whether the agent is to report it. It ends the subscription of a client that is absent.</returns>
-    private async Task<bool> NoteFailureAsync(EventBatch[] batches, Exception error, long began)
+    private async Task<bool> NoteFailureAsync(EventBatch[] batches, Exception error, long began, long attemptedAt)
     {
         _failures++;
         if (error is ClientNotAvailableException) return Since(_absentSince ??= Now) >= queue.Rules.ClientAbsence;
@@ -124,14 +129,21 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
                 return false;
             }
             queue.Log.DeliveryFailed(error, Subscriber, cursor.Stream, first.SequenceToken);
-            failure = new(first.Sequence, began, null);
+            failure = new(first.Sequence, _streak.FailingSince(batches[^1].Stored.SentAt, began), null);
         }
         cursor.Failure = failure with { Error = reason };
         var isDue = Since(began) >= queue.Rules.Report;
         if (Since(failure.Since) < queue.Rules.GiveUp) return isDue;
-        foreach (var batch in batches) await queue.Letters.AddAsync(batch, consumer, reason, queue.Stopping);
-        Pass(first);
+        var failedAt = Now;
+        await GiveUpAsync(batches, reason);
+        _streak.Add(failure.Since, attemptedAt, failedAt, reason);
         return true;
+    }
+
+    private async Task GiveUpAsync(EventBatch[] batches, string reason)
+    {
+        foreach (var batch in batches) await queue.Letters.AddAsync(batch, consumer, reason, queue.Stopping);
+        Pass(batches[0]);
     }
 
     /// <summary>Leaves the question to a delivery that begins meanwhile.</summary>

@@ -47,6 +47,26 @@ public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
         Assert.Equal(Inbox.Numbers(1, 4), healthy.Events);
     }
 
+    /// <summary>With the full time for each event, the test would wait for minutes.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_subscriber_that_always_fails_does_not_hold_back_its_queue(bool hangs)
+    {
+        const int Events = 150;
+        Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromSeconds(1);
+        await RestartAsync();
+        var never = new TaskCompletionSource().Task;
+        var inbox = new Inbox { Handle = _ => never.WaitAsync(TimeSpan.FromSeconds(hangs ? 1.1 : 0)) };
+        await Task.WhenAll(Inbox.Numbers(1, Events).Select(number => inbox.Implicit(Grains).OnNextAsync(number)));
+        await Poll.UntilAsync("all are given up", () => Gauge("dead_letters") == Events && Gauge("backlog") == 0);
+
+        inbox.Handle = _ => Task.CompletedTask;
+        await inbox.Implicit(Grains).OnNextAsync("recovered");
+        await inbox.UntilAsync("recovered");
+        Assert.Equal(["recovered"], inbox.Events);
+    }
+
     [Fact]
     public async Task The_largest_event_becomes_a_letter_and_is_counted_until_it_is_sent_again()
     {
