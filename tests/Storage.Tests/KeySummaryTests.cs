@@ -71,6 +71,29 @@ public sealed class KeySummaryTests : IDisposable
         Assert.Equal(140, again.Keys);
     }
 
+    [Fact, Tier(2)]
+    public void A_filter_in_which_crashes_have_left_many_erased_keys_is_rebuilt()
+    {
+        var erased = Samples.Keys(LiveKeys.MaxStale + 1).ToArray();
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Put([.. erased.Select(key => (key, (Register?)Samples.Accepted(1, (string?)null)))]);
+            Assert.Equal(erased.Length, store.Tombstones);
+        }
+        var outdated = File.ReadAllBytes(_folder[KeySummary.FileName]);
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Put([.. erased.Select(key => (key, (Register?)null))]);
+            store.Put(erased[0], Samples.Accepted(2, "x"));
+        }
+        File.WriteAllBytes(_folder[KeySummary.FileName], outdated);
+
+        using var restarted = RocksStore.Open(_folder.Path, Samples.A);
+        while (restarted.CountKeys()) { }
+        Assert.True(restarted.IsKnownToHaveValue(erased[0]));
+        Assert.Equal((1, 0), (restarted.Keys, restarted.Tombstones));
+    }
+
     /// <summary>Release 0.4 must refuse such a row by its version: otherwise it reports damage.</summary>
     [Theory]
     [InlineData(DiskLevels.Totals - 1, false)]

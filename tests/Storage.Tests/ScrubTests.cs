@@ -40,6 +40,30 @@ public sealed class ScrubTests : IDisposable
         Assert.Null(store.Loss);
     }
 
+    [Fact, Tier(2)]
+    public void Passes_that_a_restart_always_interrupts_still_reach_the_last_key()
+    {
+        Fill().Dispose();
+        using (var database = new RocksDatabase(_folder.Path, _folder.Database, StoreOptions.Default, readOnly: false))
+        using (var batch = new RocksBatch())
+        {
+            var other = database.Registers.Find("key-00008"u8)!;
+            batch.Put(database.Registers, "key-02999"u8, RecordCodec.Encode(new(64), other));
+            database.Write(batch);
+        }
+        var found = Assert.Throws<StoreException>(() =>
+        {
+            for (var start = 0; start < 10; start++)
+            {
+                using var store = RocksStore.Open(_folder.Path, Samples.A);
+                using var scrub = store.BeginScrub();
+                scrub.Step(out _);
+                Assert.InRange(scrub.Progress, 0.1, 0.3);
+            }
+        });
+        Assert.Contains("the row of key-02999", found.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void An_empty_store_passes()
     {

@@ -1,10 +1,11 @@
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// One comparison of all replicas, from the first key to the last, while they serve: a hash for each range of keys,
+/// One comparison of all replicas, over all their keys, while they serve: a hash for each range of keys,
 /// then the entries of ranges that differ, and these again until they are settled (rules R53 to R55).
 /// </summary>
 /// <param name="repair">Proposes the entry of a key again, without the promises of the disputed replicas.</param>
@@ -52,26 +53,34 @@ internal sealed class ReplicaComparison(
         return new(began, null, progress, _keys, _different, _repaired, _found, null);
     }
 
+    /// <param name="start">The keys after this one are compared first, and then the rest; null: all in order.</param>
     /// <returns>Completes when all keys were compared, or when canceled.</returns>
     /// <exception cref="IOException">It cannot continue; the message says why.</exception>
-    public async Task RunAsync(CancellationToken cancellation)
+    public async Task RunAsync(string? start, CancellationToken cancellation)
     {
-        string? after = null;
+        await WalkAsync(after: start, last: null, cancellation);
+        if (start is not null && !cancellation.IsCancellationRequested)
+            await WalkAsync(after: null, last: start, cancellation);
+    }
+
+    /// <summary>Compares the keys between two bounds, of which only the last is included. Null is no bound.</summary>
+    private async Task WalkAsync(string? after, string? last, CancellationToken cancellation)
+    {
         do
         {
-            var range = await DigestAsync(after, cancellation);
+            var range = await DigestAsync(after, last, cancellation);
             if (!range.IsSame) await CompareAsync(after, range.End, cancellation);
             _keys += range.Keys;
-            if (_open.Count >= MaxOpen || range.End is null) await SettleAsync(cancellation);
+            if (_open.Count >= MaxOpen || range.End == last) await SettleAsync(cancellation);
             await PaceAsync(range.Bytes, cancellation);
             after = range.End;
         }
-        while (after is not null && !cancellation.IsCancellationRequested);
+        while (after != last && !cancellation.IsCancellationRequested);
     }
 
     /// <summary>Hashes the next range at all replicas, up to a key that each of them reaches.</summary>
     private async Task<(bool IsSame, string? End, int Keys, long Bytes)> DigestAsync(
-        string? after, CancellationToken cancellation)
+        string? after, string? last, CancellationToken cancellation)
     {
         string? upTo = null;
         for (var (attempt, bytes) = (1, 0L); ; attempt++)
@@ -80,6 +89,7 @@ internal sealed class ReplicaComparison(
             var ranges = digests.Select(digest => digest.Range with { End = digest.Range.End ?? upTo }).ToArray();
             bytes += ranges.Max(range => range.Bytes);
             var end = ranges.Select(range => range.End).OfType<string>().Min(KeyOrder.Instance);
+            if (last is not null && KeySpan.IsBelow(last, end)) end = last;
             var isAgreed = ranges.All(range => range.End == end);
             if (!isAgreed && attempt < MaxAttempts)
             {

@@ -24,8 +24,8 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
     private volatile StoreScrub? _current;
     private volatile ScrubStatus _last = new(null, null, null, null, null);
 
-    /// <summary>Deleted keys on the disk, as counted by the last complete pass; null before it.</summary>
-    public long? Tombstones { get; private set; }
+    /// <inheritdoc cref="RocksStore.Tombstones"/>
+    public long? Tombstones => store.Tombstones;
 
     /// <summary>The pass in progress and the last one.</summary>
     public ScrubStatus Status => _last with { Progress = _current?.Progress };
@@ -56,7 +56,6 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
             using var scrub = _current = await Task.Run(store.BeginScrub, CancellationToken.None);
             problem = await ReadAsync(scrub, cancellation);
             rows = scrub.Rows;
-            if (problem is null) Tombstones = scrub.Tombstones;
         }
         catch (StoreException e) when (e.IsDamage)
         {

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
@@ -88,7 +89,7 @@ internal sealed class Verifier(
         string? problem = null;
         try
         {
-            await comparison.RunAsync(stop);
+            await comparison.RunAsync(FindStart(), stop);
         }
         catch (IOException e)
         {
@@ -106,6 +107,19 @@ internal sealed class Verifier(
         _last = result;
         lock (_gate) _current = null;
         return problem is null;
+    }
+
+    private string? FindStart()
+    {
+        try
+        {
+            return (replica.Store as RocksStore)?.FindStartOfPass();
+        }
+        catch (StoreException e)
+        {
+            replica.Fail(e); // a row that cannot be read ends the node
+            throw;
+        }
     }
 
     private void Report(VerificationStatus result, double seconds)

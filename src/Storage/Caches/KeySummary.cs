@@ -61,14 +61,14 @@ internal sealed class KeySummary(string folder, Guid disk)
     public LiveKeys Load(RocksDatabase database, CommittedState started)
     {
         var (commits, change, keys) = Read(started) ?? (-1, 0, new(isComplete: true));
-        if ((commits, change) == (started.Commits - 1, started.LastChange)) return keys;
+        if ((commits, change) == (started.Commits - 1, started.LastChange) && !keys.IsStale(started.Count)) return keys;
         try
         {
             var rows = Math.Min(started.Count, started.LastChange - change);
             if (started.Totals is { } totals && rows * SmallestRow < MaxUnsaved)
             {
                 keys.CatchUp(totals, RowsSince(database, change).TakeWhile(_ => _unsaved < MaxUnsaved));
-                if (_unsaved < MaxUnsaved) return keys;
+                if (_unsaved < MaxUnsaved && !keys.IsStale(started.Count)) return keys;
             }
         }
         catch (StoreException)

@@ -14,6 +14,9 @@ internal sealed class LiveKeys(bool isComplete)
 {
     private const int Page = 500;
 
+    /// <summary>This many stale rows in the filter cost 3% of the keys a needless read.</summary>
+    internal const int MaxStale = 1 << 17;
+
     private readonly Lock _lock = new();
 
     /// <summary>
@@ -31,6 +34,9 @@ internal sealed class LiveKeys(bool isComplete)
     private bool _isReading;
     private KeyTotals _totals;
     private long _erasures;
+
+    /// <summary>The sum of the filter's counters.</summary>
+    private long _filtered;
 
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
     private long _counted = isComplete ? long.MaxValue : 0;
@@ -66,6 +72,7 @@ internal sealed class LiveKeys(bool isComplete)
             if ((ulong)(slot += from.Number()) >= (ulong)keys._valueless.Length)
                 throw new CodecException("A slot is beyond the filter.");
             keys._valueless[slot] = from.Byte();
+            keys._filtered += keys._valueless[slot];
         }
         return keys;
     }
@@ -85,6 +92,27 @@ internal sealed class LiveKeys(bool isComplete)
             }
             return true;
         }
+    }
+
+    /// <summary>
+    /// The number of rows without a value, as the lower of two bounds: the filter also has what crashes left in it, and
+    /// the totals omit the store's own keys. Null if not all rows have been counted.
+    /// </summary>
+    /// <param name="rows">The number of all rows.</param>
+    public long? Valueless(long rows)
+    {
+        lock (_lock)
+        {
+            if (!IsComplete) return null;
+            return Math.Max(0, Math.Min(_filtered, rows - _totals.Count - _totals.OfApplications - _totals.Cleared));
+        }
+    }
+
+    /// <summary>Whether crashes have left so many erased rows in the filter that it should be rebuilt.</summary>
+    /// <param name="rows">The number of all rows.</param>
+    public bool IsStale(long rows)
+    {
+        lock (_lock) return _filtered - Valueless(rows) > MaxStale;
     }
 
     /// <summary>Counts a row that is loaded into a new store.</summary>
@@ -172,6 +200,7 @@ internal sealed class LiveKeys(bool isComplete)
         if (commit.Survivors is { } survivors)
         {
             Array.Clear(_valueless);
+            _filtered = 0;
             foreach (var row in survivors) Filter(row, +1);
         }
         foreach (var row in commit.Before.Values) Filter(row, -1);
@@ -200,7 +229,9 @@ internal sealed class LiveKeys(bool isComplete)
     {
         if (row?.Register is null or { Entry: { IsTombstone: false, Lock: null } }) return;
         ref var slot = ref Slot(row.Key);
-        if (slot < byte.MaxValue) slot = (byte)(slot + sign); // one that has overflowed stays set
+        if (slot == byte.MaxValue) return; // a counter that has overflowed stays set
+        slot = (byte)(slot + sign);
+        _filtered += sign;
     }
 
     /// <summary>The counter that a key hashes to, which is the same in every process.</summary>

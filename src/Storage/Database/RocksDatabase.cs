@@ -242,20 +242,31 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>The files of the keys of the registers.</summary>
-    private HashSet<string> TableNames()
+    public List<Table> RegisterTables()
     {
         var files = rocksdb_livefiles(_database);
         try
         {
             return [.. Enumerable.Range(0, rocksdb_livefiles_count(files))
                 .Where(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_column_family_name(files, i)) == FamilyNames[0])
-                .Select(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_name(files, i))!)];
+                .Select(TableAt)];
         }
         finally
         {
             rocksdb_livefiles_destroy(files);
         }
+
+        Table TableAt(int index)
+        {
+            var name = Marshal.PtrToStringUTF8(rocksdb_livefiles_name(files, index))!;
+            var key = rocksdb_livefiles_smallestkey(files, index, out var length);
+            var firstKey = new byte[length];
+            Marshal.Copy(key, firstKey, 0, firstKey.Length);
+            return new(name, firstKey, (long)rocksdb_livefiles_entries(files, index));
+        }
     }
+
+    private HashSet<string> TableNames() => [.. RegisterTables().Select(table => table.Name)];
 
     /// <summary>The files of large records, the oldest first.</summary>
     private List<FileInfo> BlobFiles() =>
@@ -301,6 +312,9 @@ internal sealed class RocksDatabase : IDisposable
     {
         if (error != 0) throw StoreErrors.Rocks(_folder, RocksException.Take(error), _isOpen);
     }
+
+    /// <summary>One sorted file. Its rows include superseded and erased ones.</summary>
+    internal sealed record Table(string Name, byte[] FirstKey, long Rows);
 
     /// <summary>A use of the database, which must not be closed meanwhile.</summary>
     internal readonly ref struct Usage(RocksDatabase database)

@@ -66,6 +66,12 @@ internal static partial class RocksNative
     public static partial nint rocksdb_livefiles_column_family_name(nint files, int index);
 
     [LibraryImport(Library)]
+    public static partial ulong rocksdb_livefiles_entries(nint files, int index);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_smallestkey(nint files, int index, out nuint length);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_livefiles_destroy(nint files);
 
     [LibraryImport(Library)]

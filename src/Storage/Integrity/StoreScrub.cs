@@ -30,15 +30,17 @@ public sealed class StoreScrub : IDisposable
     private readonly RocksDatabase _snapshot;
     private readonly ByteWriter _bytes = new(64 * 1024);
     private readonly long _expected;
-    private RocksIterator _rows;
-    private bool _isInChanges;
+    private readonly CircularWalk _registerWalk;
+    private readonly CircularWalk _changeWalk;
     private Tally _registers;
     private Tally _changes;
 
+    /// <param name="boot">The number of this start of the node, which decides where the pass begins.</param>
     /// <param name="record">Called with damage; returns what to throw.</param>
     /// <exception cref="StoreException">The store is damaged, or its snapshot could not be made.</exception>
     internal StoreScrub(
-        string folder, RocksDatabase database, StoreOptions options, Func<StoreException, StoreException> record)
+        string folder, RocksDatabase database, StoreOptions options, long boot,
+        Func<StoreException, StoreException> record)
     {
         (_folder, _options, _record, _path) = (folder, options, record, StoreFolder.ScrubIn(folder));
         StoreFolder.DeleteScrub(folder);
@@ -47,8 +49,10 @@ public sealed class StoreScrub : IDisposable
             database.Link(_path);
             _snapshot = Open();
             _expected = MetaRow.Load(_snapshot).State.Count;
-            _rows = _snapshot.Registers.Rows();
-            _rows.SeekToFirst();
+            var start = PassStart.KeyFor(_snapshot, boot);
+            var startChange = _snapshot.Registers.Find(start)?.Change ?? 0;
+            _registerWalk = new(_snapshot, _snapshot.Registers, start);
+            _changeWalk = new(_snapshot, _snapshot.Changes, ChangeRow.Key(startChange));
         }
         catch (Exception e)
         {
@@ -62,9 +66,6 @@ public sealed class StoreScrub : IDisposable
     /// <summary>The rows that were read.</summary>
     public long Rows => _registers.Rows;
 
-    /// <summary>How many of the rows that were read are deleted keys.</summary>
-    public long Tombstones { get; private set; }
-
     /// <summary>How much of the pass is done, 0 to 1.</summary>
     public double Progress => _expected == 0 ? 0 : Math.Min(1, (_registers.Rows + _changes.Rows) / (2.0 * _expected));
 
@@ -77,12 +78,17 @@ public sealed class StoreScrub : IDisposable
         read = 0;
         try
         {
-            for (; read < StepBytes && _rows.IsValid; _rows.Next())
-                read += _isInChanges ? TakeChange() : TakeRegister();
-            if (_rows.IsValid) return true;
-            _snapshot.Check(_rows);
-            if (_isInChanges) Compare();
-            return !_isInChanges && BeginChanges();
+            // The families advance together, so that an interrupted pass has read a part of each.
+            while (read < StepBytes)
+            {
+                var before = read;
+                if (_registerWalk.MoveNext()) read += TakeRegister();
+                if (_changeWalk.MoveNext()) read += TakeChange();
+                if (read == before) break;
+            }
+            if (read > 0) return true;
+            Compare();
+            return false;
         }
         catch (Exception e) when (Damage(e) is { } damage)
         {
@@ -92,7 +98,8 @@ public sealed class StoreScrub : IDisposable
 
     public void Dispose()
     {
-        _rows.Dispose();
+        _registerWalk.Dispose();
+        _changeWalk.Dispose();
         _snapshot.Dispose();
         StoreFolder.DeleteScrub(_folder);
     }
@@ -115,31 +122,21 @@ public sealed class StoreScrub : IDisposable
         e.Message.Contains("Invalid argument", StringComparison.OrdinalIgnoreCase)
         || e.Message.Contains("not supported", StringComparison.OrdinalIgnoreCase);
 
-    private bool BeginChanges()
-    {
-        _rows.Dispose();
-        _isInChanges = true;
-        _rows = _snapshot.Changes.Rows();
-        _rows.SeekToFirst();
-        return true;
-    }
-
     private long TakeRegister()
     {
-        var key = _rows.Key;
-        var value = _rows.Value;
+        var key = _registerWalk.Row.Key;
+        var value = _registerWalk.Row.Value;
         var row = RecordCodec.Decode(value);
         if (!key.SequenceEqual(Encoding.UTF8.GetBytes(row.Key.Text)))
             throw new CodecException($"the row of {Encoding.UTF8.GetString(key)} has the record of {row.Key}");
-        if (row.Register?.Entry is { IsTombstone: true }) Tombstones++;
         Add(ref _registers, ChangeRow.Key(row.Change), ChangeRow.Encode(_bytes, row));
         return key.Length + (value.Length < _options.BlobBytes ? value.Length : Math.Max(value.Length, MinBlobRead));
     }
 
     private long TakeChange()
     {
-        var key = _rows.Key;
-        var value = _rows.Value;
+        var key = _changeWalk.Row.Key;
+        var value = _changeWalk.Row.Value;
         _ = ChangeRow.Read(key, value, _folder);
         Add(ref _changes, key, value);
         return key.Length + value.Length;

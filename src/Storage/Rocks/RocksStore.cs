@@ -76,6 +76,9 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? ApplicationKeys => _keys.Totals?.OfApplications;
 
+    /// <summary>About how many rows have no value: mostly deleted keys. Null until the rows are counted.</summary>
+    public long? Tombstones => _keys.Valueless(Count);
+
     public Floor? Highest => Count >= Sweep.MinRows ? _keys.Totals?.Highest : null;
 
     public Floor? HighestOfAll => _keys.Totals?.HighestOfAll;
@@ -285,7 +288,22 @@ public sealed class RocksStore : IAcceptorStore
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _leftAtScrub = _reserve.Left;
-        return new(_folder.Path, _database, _options, _damage.Recorded);
+        return new(_folder.Path, _database, _options, Identity.Boot, _damage.Recorded);
+    }
+
+    /// <summary>Finds where a slow pass over all keys should begin: elsewhere after each start of the node.</summary>
+    /// <returns>Null: at the first key.</returns>
+    /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
+    public string? FindStartOfPass()
+    {
+        try
+        {
+            return PassStart.KeyFor(_database, Identity.Boot) is [_, ..] key ? _walks.DecodeKey(key).Text : null;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
     }
 
     /// <summary>Waits for the reads in progress. Everything committed is already on disk.</summary>

@@ -1,0 +1,38 @@
+using System.Text;
+
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Chooses the key at which slow passes over a store begin. A node that always restarts before a pass ends would
+/// otherwise check the same keys each time, and never the last ones.
+/// </summary>
+internal static class PassStart
+{
+    /// <summary>Consecutive multiples of this number spread evenly around a circle, however many there are.</summary>
+    private const double GoldenRatio = 0.6180339887498949;
+
+    /// <summary>Finds the key for one start of the node. Reads the keys of about one table.</summary>
+    /// <param name="boot">The number of that start.</param>
+    /// <returns>The key in UTF-8; empty to begin at the first key.</returns>
+    public static byte[] KeyFor(RocksDatabase database, long boot)
+    {
+        using var use = database.Use();
+        var tables = database.RegisterTables();
+        var skipped = (long)(boot * GoldenRatio % 1 * tables.Sum(table => table.Rows));
+        foreach (var table in tables.OrderBy(table => Encoding.UTF8.GetString(table.FirstKey), KeyOrder.Instance))
+        {
+            if (skipped < table.Rows) return KeyAfter(database, table.FirstKey, skipped);
+            skipped -= table.Rows;
+        }
+        return [];
+    }
+
+    private static byte[] KeyAfter(RocksDatabase database, byte[] first, long skipped)
+    {
+        using var keys = database.Registers.Keys(KeySpan.All);
+        keys.Seek(first);
+        for (var i = 0L; i < skipped && keys.IsValid; i++) keys.Next();
+        database.Check(keys);
+        return keys.IsValid ? keys.Key.ToArray() : [];
+    }
+}
