@@ -8,7 +8,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --tier 1|2            only this tier; the second has the slow tests, and those that need root or other programs
   --long [PART]         all three tiers, with more seeds, rounds and cases; or one part of that:
                         protocol hosts owners voters new-keys transactions backups (these are simulated),
-                        processes upgrades packages orleans faults units
+                        processes upgrades packages orleans faults units year (an hour, or KV_YEAR minutes)
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
   --in-turn             one project at a time
   --seed S              repeat one simulation, or with --faults one sequence of faults
@@ -57,7 +57,9 @@ case $part in
   hosts | owners | voters | new-keys | transactions | backups) project=Simulation filter="Part=$part" ;;
   processes) project=Process filter+='&Part!=upgrades&Part!=packages' ;;
   upgrades | packages) projects=Process.Tests filter="Part=$part" ;; # they pack what the whole solution builds
-  orleans | faults) project=$part ;;
+  orleans) project=$part ;;
+  faults) project=$part filter+='&Part!=year' ;;
+  year) project=Faults filter="Part=$part" ;;
   units) projects=$(grep -vE '^(Simulation|Process|Orleans|Faults)\.' <<<"$projects") ;;
   *) fail "$usage" ;;
 esac
@@ -98,7 +100,7 @@ room=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
 if [[ -z ${TMPDIR:-} && ${room:-0} -ge $((3 << 20)) ]] && ! grep -q ' /dev/shm .*noexec' /proc/mounts; then
   scratch=$(mktemp -d /dev/shm/orleanskv-XXXXXX) && chmod 711 "$scratch" && export TMPDIR=$scratch # 711: for PostgreSQL
 fi
-if [[ -n $requested ]]; then tail -q -f "$KV_REPORT" "$KV_RESULTS/progress.log" & watcher=$!; fi
+if [[ -n $requested || $part == year ]]; then tail -q -f "$KV_REPORT" "$KV_RESULTS/progress.log" & watcher=$!; fi
 
 options=(--filter "$filter" --results-directory "$logs")
 [[ -z $coverage ]] ||
@@ -150,7 +152,7 @@ run_all 2>&1 | tee "$logs/test.log" |
 code=$?
 read -r passed failed skipped < <(awk '{ p += $4; f += $6; s += $8 } END { print p+0, f+0, s+0 }' "$logs/summary.txt")
 
-[[ -z $requested ]] || cat "$KV_RESULTS"/*.md 2>/dev/null
+[[ -z $requested && $part != year ]] || cat "$KV_RESULTS"/*.md 2>/dev/null
 if [[ -n $coverage ]]; then
   dotnet tool restore >/dev/null && dotnet reportgenerator -reports:"$logs/*/coverage.cobertura.xml" \
     -targetdir:"$coverage" -reporttypes:'Html;TextSummary' -verbosity:Error &&

@@ -53,6 +53,8 @@ internal static class Settings
 {
     public static double? Minutes { get; } = Get("KV_FAULTS") is { } text ? double.Parse(text) : null;
 
+    public static int YearMinutes { get; } = int.Parse(Get("KV_YEAR") ?? "60");
+
     public static bool IsComparing { get; } = Get("KV_COMPARE") is not null;
 
     public static int Seed { get; } = int.Parse(Get("KV_SEED") ?? $"{Random.Shared.Next(1_000_000)}");

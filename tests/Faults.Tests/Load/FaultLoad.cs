@@ -23,11 +23,14 @@ internal sealed class FaultLoad : IAsyncDisposable
     private readonly List<NodeClient> _clients = [];
     private readonly ConcurrentQueue<string> _violations = new();
     private readonly ConcurrentDictionary<string, int> _unknown = new();
+    private readonly TimeSpan _pause;
     private readonly Task _running;
     private volatile bool _stopping;
 
-    public FaultLoad(IEnumerable<Node> nodes, int seed)
+    /// <param name="pause">Null: <see cref="Pause"/>.</param>
+    public FaultLoad(IEnumerable<Node> nodes, int seed, TimeSpan? pause = null)
     {
+        _pause = pause ?? Pause;
         var all = nodes.ToList();
         var slots = all.ToDictionary(
             node => node.Name,
@@ -77,7 +80,7 @@ internal sealed class FaultLoad : IAsyncDisposable
 
     private async Task RunAsync(string side, NodeClient client, KeySlot[] slots, Random random)
     {
-        using var breath = new PeriodicTimer(Pause);
+        using var breath = new PeriodicTimer(_pause);
         var known = new Dictionary<string, long>();
         while (!_stopping)
         {
