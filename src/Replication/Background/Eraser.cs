@@ -89,7 +89,7 @@ internal sealed class Eraser(
         foreach (var chunk in page.TakeWhile(row => row.Change <= old).Chunk(Parallel))
         {
             var wereTried = await Task.WhenAll(
-                chunk.Select(changed => TryEraseAsync(changed.Key, changed.Change <= overdue)));
+                chunk.Select(changed => TryEraseAsync(changed, changed.Change <= overdue)));
             foreach (var (changed, wasTried) in chunk.Zip(wereTried))
                 if (wasTried && changed.Change < _firstLeft && store.Read(changed.Key) is not null)
                     _firstLeft = changed.Change;
@@ -99,11 +99,14 @@ internal sealed class Eraser(
     }
 
     /// <returns>False if there is nothing to erase.</returns>
-    private async Task<bool> TryEraseAsync(Key key, bool isOverdue)
+    private async Task<bool> TryEraseAsync(ChangedKey aged, bool isOverdue)
     {
+        var key = aged.Key;
         var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
         if (store.IsKnownToHaveValue(key)) return false;
         if (store.Read(key) is not { Entry: null or { IsVacant: true } } row) return false;
+        // The key has changed since the page was read. Its new tombstone is young, and retries still need its ids.
+        if (row.Accepted != aged.Accepted) return false;
         if (row.Entry is not { } entry)
             await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
         else if (entry.Epoch == epoch && (isOverdue || tombstones.IsResponsible(key)))

@@ -32,6 +32,26 @@ public sealed class EraserTests : IDisposable
         Assert.All(Enumerable.Range(0, 3), replica => Assert.Null(_three.Row(replica, key)));
     }
 
+    /// <summary>The tombstone has the id of the delete. Without it, a retry would delete the next value.</summary>
+    [Fact]
+    public async Task An_old_key_that_is_deleted_while_others_are_erased_keeps_its_tombstone()
+    {
+        for (var i = 0; i < 20; i++) await DeleteAsync(Kept($"old{i}-"));
+        var key = Kept("k");
+        await _three.SetAsync(key);
+        await _three.SettleAsync(key);
+        await WalkAsync();
+        _three.Time.Advance(Grace);
+
+        _three.Delay(2);
+        var walking = WalkAsync();
+        await _three.DeleteAsync(key);
+        _three.Mend(2);
+        await walking;
+
+        Assert.True(_three.Row(0, key)?.Entry?.IsTombstone);
+    }
+
     [Fact]
     public async Task A_tombstone_is_kept_while_one_voter_is_unreachable()
     {
