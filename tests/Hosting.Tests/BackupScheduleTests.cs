@@ -81,6 +81,25 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
+    public async Task A_snapshot_during_which_the_store_is_cleared_stays_as_the_last_one_before_the_clear()
+    {
+        await SetAsync("k");
+        await PassHoursAsync(1);
+        _time.Advance(TimeSpan.FromHours(1));
+        var folder = new BackupFolder(_node, Cluster, () => _store.Epoch, _time);
+        Assert.True((await folder.AddAsync(WriteAndClearAsync, _time.GetUtcNow(), default))!.IsSnapshot);
+        await SetAsync("new");
+        await PassHoursAsync(4);
+        Assert.Equal([At(2), At(5), At(6)], Files);
+
+        async Task WriteAndClearAsync(BackupWriter to)
+        {
+            await _engine.BackupAsync(new(Grant.Everything("the backup schedule"), DoorRules.Default), to, Cluster, true, default);
+            await _store.ClearAsync(0, default);
+        }
+    }
+
+    [Fact]
     public async Task The_last_backup_before_most_keys_were_deleted_stays_until_the_store_has_grown_again()
     {
         await SetAsync("a", "b", "c", "d");

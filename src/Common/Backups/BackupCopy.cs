@@ -94,7 +94,9 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// <returns>Why it failed; null if it is complete.</returns>
     private async Task<string?> TryCopySnapshotAsync(CancellationToken cancellation)
     {
-        for (var next = source.ReadSnapshotAsync(null, cancellation); ;)
+        var next = source.ReadSnapshotAsync(null, cancellation);
+        if (await next is SnapshotPage.Read) writer.AfterCut?.Invoke();
+        while (true)
         {
             var page = await next;
             if (page is not SnapshotPage.Read(var records, var end)) return ((SnapshotPage.Failed)page).Reason;

@@ -30,6 +30,9 @@ public sealed class BackupWriter : IDisposable
     /// <summary>Gets the length of the next records, and throws if there is no room for them.</summary>
     public Action<int>? BeforeWrite { get; init; }
 
+    /// <summary>Called soon after the instant of a snapshot, and again if the backup starts over.</summary>
+    public Action? AfterCut { get; init; }
+
     /// <summary>Discards all records.</summary>
     public void Restart()
     {

@@ -88,10 +88,17 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         CheckRoom(0);
         try
         {
-            using (var writer = new BackupWriter(Draft) { BeforeWrite = CheckRoom }) await write(writer);
+            var epochAtCut = 0L;
+            var writer = new BackupWriter(Draft)
+            {
+                BeforeWrite = CheckRoom,
+                AfterCut = () => epochAtCut = clearEpoch(),
+            };
+            using (writer) await write(writer);
             var backup = await VerifyAsync(stop);
             if ((await NewestAsync(time.GetUtcNow(), stop))?.Started >= since) return null;
-            await NoteClearAsync(backup, stop);
+            // A snapshot is the last backup before a clear even if the clear came while it was written.
+            await NoteClearAsync(backup, backup.IsSnapshot ? epochAtCut : clearEpoch(), stop);
             DurableFile.Rename(Draft, PathOf(backup));
             Note(new(PathOf(backup)), isIntact: true);
             return backup;
@@ -157,9 +164,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>The number of keys need not show a clear: those of applications survive it.</summary>
-    private async Task NoteClearAsync(BackupHeader added, CancellationToken stop)
+    private async Task NoteClearAsync(BackupHeader added, long epoch, CancellationToken stop)
     {
-        var (owner, epoch) = (Claim(), clearEpoch());
+        var owner = Claim();
         if (epoch <= owner.ClearEpoch) return;
         var last = await NewestAsync(added.Started, stop);
         Save(owner with { ClearEpoch = epoch, BeforeClear = last?.Totals.Keys > 0 ? last.Started : owner.BeforeClear });

@@ -76,7 +76,9 @@ internal sealed class UnusedClusters(
     {
         if (await HasLeaseAsync(cluster, cancellation)) return;
         var table = new OtherTable(store, cluster);
-        if (await ReadSilosAsync(table, cancellation) is not { Length: > 0 } silos) return;
+        var read = await table.ReadAllAsync(cancellation);
+        var silos = read.Members.Select(row => row.Item1).ToArray();
+        if (silos.Length == 0) return;
         var (now, expiration) = (RealTime.Clock.GetUtcNow(), options.Value.DefunctSiloExpiration);
         var crashed = silos.Where(silo => silo.Status != SiloStatus.Dead).ToArray();
         if (crashed.Length > 0)
@@ -88,13 +90,16 @@ internal sealed class UnusedClusters(
                 if (!await TryDeclareDeadAsync(table, silo, cancellation))
                     return;
         }
-        // Also those whose rows are gone: they started before one that the table still has.
         var dead = silos.Select(silo => silo.SiloAddress).ToHashSet();
         var oldest = dead.Min(silo => silo.Generation);
-        await DirectorySweep.RunAsync(
-            store, cluster, ["unused"], (silo, _) => dead.Contains(silo) || silo.Generation < oldest, cancellation);
+        await DirectorySweep.RunAsync(store, cluster, ["unused"], IsDead, cancellation);
         if (expiration < now - DateTimeOffset.UnixEpoch)
             await table.CleanupDefunctSiloEntriesAsync(now - expiration, cancellation);
+
+        // A silo without a row is dead if it started before one that has a row. But generations come from clocks, so
+        // a silo that has joined since the table was read can have a lower one. Its entries have later versions.
+        bool IsDead(SiloAddress silo, MembershipVersion registered) =>
+            dead.Contains(silo) || (silo.Generation < oldest && registered.Value <= read.Version.Version);
     }
 
     private static async Task<MembershipEntry[]> ReadSilosAsync(

@@ -49,8 +49,11 @@ public sealed class UnusedClusterTests(StoreCluster cluster) : ProviderTest(clus
         Assert.Equal((0, 3), (emptied.Members.Count, emptied.Version.Version));
     }
 
-    [Fact]
-    public async Task A_cluster_that_starts_again_during_the_cleanup_keeps_its_new_row_and_entries()
+    /// <param name="generation">The dead silo has 7; a lower one comes from a clock that is behind.</param>
+    [Theory]
+    [InlineData(7)]
+    [InlineData(6)]
+    public async Task A_cluster_that_starts_again_during_the_cleanup_keeps_its_new_row_and_entries(int generation)
     {
         await AddAsync("green", SiloStatus.Dead, Month);
         SiloAddress? started = null;
@@ -59,7 +62,7 @@ public sealed class UnusedClusterTests(StoreCluster cluster) : ProviderTest(clus
             if (context.Request.Path.Value!.Contains("sweeps", StringComparison.Ordinal))
             {
                 Cluster.Fault = null;
-                started = await AddAsync("green", SiloStatus.Active, TimeSpan.Zero, grain: "new");
+                started = await AddAsync("green", SiloStatus.Active, TimeSpan.Zero, port: null, "new", generation);
             }
             await next();
         };
@@ -82,12 +85,12 @@ public sealed class UnusedClusterTests(StoreCluster cluster) : ProviderTest(clus
             .CleanAsync(CancellationToken.None);
 
     private async Task<SiloAddress> AddAsync(
-        string id, SiloStatus status, TimeSpan age, int? port = null, string grain = "one")
+        string id, SiloStatus status, TimeSpan age, int? port = null, string grain = "one", int generation = 7)
     {
         var table = new ApplicationMembershipTable(Store(id));
         var entry = new MembershipEntry
         {
-            SiloAddress = SiloAddress.New(IPAddress.Loopback, port ?? FreePorts.Next(), 7),
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, port ?? FreePorts.Next(), generation),
             Status = status,
             SiloName = "silo",
             HostName = "host",
@@ -96,13 +99,18 @@ public sealed class UnusedClusterTests(StoreCluster cluster) : ProviderTest(clus
         };
         await MembershipTests.WriteAsync(table, entry);
         await table.UpdateIAmAlive(entry);
-        await RegisterAsync(id, entry.SiloAddress, grain);
+        await RegisterAsync(id, entry.SiloAddress, grain, (await table.ReadAll()).Version.Version);
         return entry.SiloAddress;
     }
 
-    private Task<GrainAddress?> RegisterAsync(string id, SiloAddress silo, string grain = "one") =>
-        DirectoryTests.Open(Store(id))
-            .Register(new() { GrainId = Grain(grain), SiloAddress = silo, ActivationId = ActivationId.NewId() });
+    private Task<GrainAddress?> RegisterAsync(string id, SiloAddress silo, string grain = "one", int version = 0) =>
+        DirectoryTests.Open(Store(id)).Register(new()
+        {
+            GrainId = Grain(grain),
+            SiloAddress = silo,
+            ActivationId = ActivationId.NewId(),
+            MembershipVersion = new(version),
+        });
 
     /// <returns>The kinds of keys that the cluster has; "members/" is a heartbeat.</returns>
     private async Task<string> LeftAsync(string id)
