@@ -124,6 +124,7 @@ public sealed class FaultTests
     {
         await using var node = new ClosingNode();
         var options = new OrleansKvHttpOptions { Nodes = { node.Address }, Retry = { LostAnswerRetries = 0 } };
+        options.LearnNodes = false; // the node would count requests for the status too
         using var client = new HttpKeyValueClient(options);
         var result = await (change switch
         {

@@ -50,6 +50,7 @@ public sealed class MembershipTests(StoreCluster cluster) : ProviderTest(cluster
             var before = await A.ReadAllAsync();
             Cluster.Requests.Clear();
             await BeatAsync(Silo(1), Later);
+            await Store().Client.GetStatusAsync(); // as every client does in the background, at any moment
             var request = Assert.Single(Cluster.Requests);
             Assert.Equal(("PUT", false), (request.Method, request.IsConditional));
             var after = await A.ReadAllAsync();

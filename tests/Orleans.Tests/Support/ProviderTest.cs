@@ -44,6 +44,7 @@ public abstract class ProviderTest(StoreCluster cluster) : IAsyncLifetime, ILogg
     public async Task DisposeAsync()
     {
         cluster.Fault = null;
+        cluster.End(Service);
         await Task.WhenAll(_started.Select(host => host.StopAsync())).Soon();
         foreach (var owned in _owned) owned.Dispose();
         Environment.ExitCode = 0; // a silo that loses states sets it

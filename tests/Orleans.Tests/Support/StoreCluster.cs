@@ -22,13 +22,14 @@ public sealed class StoreCluster : IAsyncLifetime
 
     private readonly TempFolder _folder = new();
     private readonly List<(ReplicaHost Host, WebApplication Api)> _nodes = [];
+    private readonly ConcurrentDictionary<string, bool> _endedApplications = [];
 
     public IEnumerable<string> Addresses => _nodes.Select(node => new Uri(node.Api.Urls.First()).Authority);
 
-    /// <summary>What has arrived at any node, oldest first.</summary>
+    /// <summary>What has arrived at any node, oldest first, except for <see cref="IsBackground"/>.</summary>
     public ConcurrentQueue<Request> Requests { get; } = new();
 
-    /// <summary>Replaces the API of all nodes, and may call it. Null: no fault.</summary>
+    /// <summary>Answers those requests in place of the API, and may call it. Null: no fault.</summary>
     public Func<HttpContext, Func<Task>, Task>? Fault { get; set; }
 
     public static bool IsListing(HttpContext context) =>
@@ -76,6 +77,20 @@ public sealed class StoreCluster : IAsyncLifetime
         _folder.Dispose();
     }
 
+    /// <summary>Marks the end of the test that has used this application.</summary>
+    public void End(string application) => _endedApplications[application] = true;
+
+    /// <summary>
+    /// Whether a request can arrive at any moment: a client's periodic request for the status, or a late one of an
+    /// earlier test. It must neither be counted, nor use up a fault that is meant for a call of the test.
+    /// </summary>
+    private bool IsBackground(HttpRequest request) => request.Path.Value!.Split('/') switch
+    {
+        ["", "_", "cluster"] => request.Method == "GET",
+        ["", "_", "apps", var application, ..] => _endedApplications.ContainsKey(application),
+        _ => false,
+    };
+
     private async Task<WebApplication> ServeAsync(ReplicaHost host)
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -86,6 +101,7 @@ public sealed class StoreCluster : IAsyncLifetime
         var app = builder.Build();
         app.Use(next => context =>
         {
+            if (IsBackground(context.Request)) return next(context);
             var (request, headers) = (context.Request, context.Request.Headers);
             Requests.Enqueue(new(
                 request.Method, Uri.UnescapeDataString(request.Path + request.QueryString),
