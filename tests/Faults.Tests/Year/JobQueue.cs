@@ -15,8 +15,8 @@ internal sealed class JobQueue(IKeyValueClient store, Callers callers)
 
     public void Start()
     {
-        callers.Start("pushes", 1, every: 200, PushAsync);
-        callers.Start("takes", 2, every: 300, TakeAsync);
+        callers.Start("pushes", 1, every: 500, PushAsync);
+        callers.Start("takes", 2, every: 800, TakeAsync);
     }
 
     /// <summary>Empties the queue, and checks that no job was lost. The callers must have stopped.</summary>

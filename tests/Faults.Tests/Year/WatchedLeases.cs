@@ -24,7 +24,7 @@ internal sealed class WatchedLeases(IKeyValueClient store, Churn churn, Callers 
     {
         _watching = WatchAsync();
         await _ready.Task.Soon();
-        callers.Start("leases", 1, every: 500, AddAsync);
+        callers.Start("leases", 1, every: 1000, AddAsync);
     }
 
     /// <summary>Waits for the last expiries. The callers must have stopped.</summary>

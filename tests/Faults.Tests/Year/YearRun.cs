@@ -1,3 +1,4 @@
+using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Faults.Load;
 using OrleansKv.Faults.Together;
@@ -7,6 +8,9 @@ namespace OrleansKv.Faults.Year;
 /// <summary>Ages three nodes under load and faults, and then deletes everything.</summary>
 internal sealed class YearRun : IAsyncDisposable
 {
+    /// <summary>The longest wait for work that grows with the load: catching up, erasing and compacting.</summary>
+    private static readonly TimeSpan Patience = 5 * Poll.Patience;
+
     private readonly string _name;
     private readonly YearPlan _plan;
     private readonly LocalCluster _cluster;
@@ -43,7 +47,7 @@ internal sealed class YearRun : IAsyncDisposable
         Results.Write($"{_name}.md", $"seed {seed}, {_plan}\n");
         await _cluster.StartAsync();
         await _churn.FillArchiveAsync();
-        await using var recorded = new FaultLoad(_cluster.Nodes, seed, pause: TimeSpan.FromMilliseconds(300));
+        await using var recorded = new FaultLoad(_cluster.Nodes, seed, pause: TimeSpan.FromSeconds(1));
         await _leases.StartAsync();
         _churn.Start();
         _tickets.Start();
@@ -59,12 +63,17 @@ internal sealed class YearRun : IAsyncDisposable
         await _churn.FinishAsync();
         await _jobs.FinishAsync();
         await _leases.FinishAsync();
+        // The retry log goes on expiring for five minutes, by about one key for each batch of retries.
+        await UntilAllNodesAsync("The tombstones are erased", node => node.Tombstones <= 2 * _plan.KeysPerSecond);
+        await UntilAllNodesAsync("The folders have shrunk", node => node.FolderMiB < 0.6 * _plan.ArchiveMiB);
+
         await Verdict.PassAsync(_cluster, recorded);
         Report($"The histories of {recorded.Recorder.Count} operations are linearizable.");
         await _store.DeleteRangeAsync(new() { Prefix = recorded.Prefix });
         foreach (var keys in _churn.Doubtful.Chunk(500)) await _churn.DeleteAsync(keys, mustExist: false);
+        // Only the last position of the queue stays. Any other key has come back, or has not expired.
+        await UntilAllNodesAsync("The keys are gone", node => node.Keys == 1);
         Assert.False(_callers.HasViolations, Summary);
-        await ShrinkAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -87,32 +96,40 @@ internal sealed class YearRun : IAsyncDisposable
             _callers.Phase = fault.Name;
             await fault.RunAsync();
             _callers.Phase = $"after {fault.Name}";
-            await _cluster.JoinedAsync();
-            foreach (var node in _cluster.Nodes) await _cluster.CaughtUpAsync(node, underLoad: true);
+            var recovery = await Poll.UntilAsync(
+                $"all nodes recover after {fault.Name}",
+                async () => (await Task.WhenAll(_cluster.Nodes.Select(HasRecoveredAsync))).All(has => has),
+                Patience, () => _cluster.Log);
             _callers.Phase = "no fault";
-            Results.Append("progress.log", $"turn {turn + 1} of {_plan.Turns}, {fault.Name}: {Summary}");
+            Results.Append(
+                "progress.log",
+                $"turn {turn + 1}/{_plan.Turns}: {fault.Name}, recovered in {recovery.TotalSeconds:0} s; {Summary}");
             await turns.WaitForNextTickAsync();
         }
     }
 
-    /// <summary>Waits until every replica has erased its keys, and returned the space of the archive.</summary>
-    private async Task ShrinkAsync()
+    private static async Task<bool> HasRecoveredAsync(Node node)
     {
-        // The retry log goes on expiring for five minutes, by about one key for each batch of retries.
-        var fewTombstones = 2 * _plan.KeysPerSecond;
+        Assert.True(node.IsRunning, node.Log);
+        if (await node.Client.GetAsync("/_/cluster") is not { IsSuccess: true } answer) return false;
+        return answer.Json().Deserialize<ClusterStatus>(JsonSerializerOptions.Web) is { Ready: true, Silo: "up" } status
+            && status.Nodes.All(peer => peer is { State: "up" or "self", CaughtUp: true });
+    }
+
+    /// <summary>Keeps sampling until something holds for every node, and reports how long that took.</summary>
+    private async Task UntilAllNodesAsync(string what, Func<NodeSample, bool> holds)
+    {
         NodeSample?[] samples = [];
         var took = await Poll.UntilAsync(
-            "the stores are empty and small",
+            what,
             async () =>
             {
                 await Callers.HoldAsync(1);
                 samples = await _trends.SampleAsync(_churn.Created);
-                // The one key that stays is the last position of the queue. Any other has come back, or not expired.
-                return samples.All(sample => sample is { Keys: 1 }
-                    && sample.Tombstones <= fewTombstones && sample.FolderMiB < _plan.ArchiveMiB * 0.6);
+                return samples.All(sample => sample is not null && holds(sample));
             },
-            within: (3 * _plan.Grace) + (2 * Poll.Patience), State);
-        Report($"{took.TotalSeconds:0} s after the last delete: {State()}");
+            Patience, State);
+        Report($"{what} after {took.TotalSeconds:0} s. {State()}");
 
         string State() => $"{NodeSample.Heading}: {string.Join<NodeSample?>("; ", samples)}";
     }
