@@ -6,8 +6,8 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
-/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74
-/// and R78.
+/// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
+/// R78 and R147.
 /// </summary>
 public static class Acceptor
 {
@@ -16,6 +16,27 @@ public static class Acceptor
         var step = Decide(state, row, request);
         Check(state, row, step);
         return step;
+    }
+
+    /// <summary>
+    /// Stores an entry that is known to be chosen, even below a promise (rule R147). A promise only keeps lower ballots
+    /// from being chosen unseen, and every higher term builds on this entry anyway.
+    /// </summary>
+    /// <param name="chosen">The caller must know that this replica has not erased a later entry of the key.</param>
+    public static Step Learn(ReplicaState state, Register? row, Request.Accept chosen)
+    {
+        var step = On(state, row, chosen);
+        if (step.Reply is not Reply.Rejected rejected) return step;
+
+        // This replica may have reported an older value with its promise. If it now completed the set of voters that
+        // hold the tombstone, the others could erase it before they promise, and that proposer would adopt the value.
+        if (chosen.Entry.IsVacant) return step;
+
+        // The row has a later entry, which may be chosen by this replica's vote. Overwriting it would lose that write.
+        if (row?.Entry?.Epoch == chosen.Epoch && row.Accepted > chosen.Ballot) return step;
+
+        // The promise stays. With the entry's ballot in its place, an old proposer could get this replica's vote.
+        return new(step.State, new Register(rejected.Promised, chosen.Ballot, chosen.Entry), Reply.Acceptance.Instance);
     }
 
     /// <summary>What no step may do, whatever its request.</summary>

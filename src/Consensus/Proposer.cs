@@ -193,6 +193,26 @@ public sealed class Proposer(
         _isPrepared = true;
     }
 
+    /// <summary>
+    /// Begins again with a claim of a later share term, as a new proposer would (rule R57). That term has ended the one
+    /// that this proposer holds, so its next round would otherwise be a prepare.
+    /// </summary>
+    /// <inheritdoc cref="Adopt" path="/param"/>
+    /// <returns>False if the claim was not taken.</returns>
+    public bool TryAdoptAgain(ShareClaim claim, Reply.Promise own)
+    {
+        // A round in flight must end under the term in which it began. A higher term is still good.
+        if (!IsIdle || _ballot > claim.Term) return false;
+
+        // Another node may have changed the key since, so nothing that the old term knew is kept.
+        DropTerm();
+        _adopted.Clear();
+        _claim = null;
+        _isContested = false;
+        Adopt(claim, own);
+        return true;
+    }
+
     /// <summary>A replica has promised this ballot: above the held term, the next round is a prepare (R11).</summary>
     public void Observe(Ballot promised)
     {

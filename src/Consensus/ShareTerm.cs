@@ -34,8 +34,15 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     public bool IsDoubted
     {
         get => _isDoubted;
-        set => _isDoubted = value;
+        set
+        {
+            _isDoubted = value;
+            if (value) Doubted?.Invoke();
+        }
     }
+
+    /// <summary>Called whenever <see cref="IsDoubted"/> is set, on any thread. It must not block.</summary>
+    public Action? Doubted { get; init; }
 
     /// <summary>The terms of busy keys between two claims. Only a claim may resume one (rule R127).</summary>
     internal ParkedTerms Parked { get; } = new(Limits.ParkedTerms / 4);

@@ -77,7 +77,7 @@ internal sealed class LocalNode(
         _ when range.ProblemOf(request) is { } problem => new(problem),
         PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward => null,
         _ when !voters.HasVote => NoVote,
-        PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.MayPromiseShare => CatchingUp,
+        PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCurrent => CatchingUp,
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -57,6 +58,10 @@ public static class NodeMetrics
         meter.CreateObservableUpDownCounter(
             "orleanskv.snapshots", () => replica.Snapshots.Count, "{snapshot}", "Snapshots that are kept for backups.");
     }
+
+    internal static void Observe(Meter meter, BackgroundWork background) => meter.CreateObservableGauge(
+        "orleanskv.erasing.backlog", () => background.ErasingBacklog, "{change}",
+        "Changes older than the grace period that this node has not searched for deleted keys yet.");
 
     /// <param name="tombstones">Null: not counted yet.</param>
     internal static void Observe(Meter meter, RocksStore store, Func<long?> tombstones)

@@ -146,6 +146,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         var commits = new CommitMetrics(meter);
         (Store.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits);
         NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Operations.Transactions);
+        NodeMetrics.Observe(meter, _background);
         if (Replica.Store is RocksStore store)
         {
             store.Synced = commits.Synced;

@@ -201,14 +201,16 @@ public static class StoreExtensions
 /// <summary>A key whose row was stored under a change number.</summary>
 /// <param name="Accepted">None when the register was only promised.</param>
 /// <param name="ExpiresAt">
-/// When the value expires; 0: never; 1: the row must be looked at, since it is locked (rule R100) or has a history
-/// (rule R134). Not transmitted between nodes: always 0 there.
+/// When the value expires; 0: never; or <see cref="MustBeRead"/>. Not transmitted between nodes: always 0 there.
 /// </param>
 public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
 {
+    /// <summary>Stands for the expiry of a row that is locked (rule R100) or has a history (rule R134).</summary>
+    public const long MustBeRead = 1;
+
     internal static ChangedKey Of(long change, Key key, Register register) => new(
         change, key, register.Accepted,
-        register.Entry is { Lock: not null } or { HasPast: true } ? 1
+        register.Entry is { Lock: not null } or { HasPast: true } ? MustBeRead
         : register.Entry is { IsTombstone: false, ExpiresAt: var expires } ? expires
         : 0);
 }

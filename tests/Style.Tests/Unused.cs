@@ -20,7 +20,6 @@ public class Unused
         ["OrleansKv.Client.HttpKeyValueClient.View"] = "shows which nodes a client has learned",
         ["OrleansKv.Consensus.Proposer.TakeEffects"] = "shows all effects of a step at once",
         ["OrleansKv.Engine.WorkLimit.Limit"] = "shows that the limit of the work in progress recovers",
-        ["OrleansKv.Replication.Background.ExpiryQueue.Count"] = "shows that the queue stays within its bound",
         ["OrleansKv.Replication.Peers.VoterChange.To"] = "names the voters of a scenario as one set",
         ["OrleansKv.Replication.ReplicaHost.Driver"] = "lets the simulation hand over in short pages",
         ["OrleansKv.Replication.ReplicaHost.Seen"] = "shows the simulation which disks a node has seen",

@@ -23,6 +23,7 @@ internal sealed class BackgroundWork
     private readonly SharePreparer _sharePreparer;
     private readonly Expirer _expirer;
     private readonly Eraser _eraser;
+    private readonly RowUpkeep _rows;
     private readonly SlotPool _slots;
     private readonly RetryLogUpkeep _retries;
     private readonly CancellationToken _stop;
@@ -42,16 +43,22 @@ internal sealed class BackgroundWork
         Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);
         _slots = operations.Transactions.Slots;
-        _expirer = new(replica, operations.Quorum, cluster, log);
+        _expirer = new(replica, operations.Quorum, cluster, log)
+        {
+            IsBehind = () => !CatchUp.IsCurrent,
+            Yielding = () => operations.Owners.Yielding,
+        };
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
         Verifier = new(
             cluster, replica, operations.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
             stop);
-        _eraser = new(replica.Store, new(cluster, operations.Quorum), cluster, log, replica.Fail)
+        _eraser = new(replica.Store, new(cluster, operations.Quorum), cluster)
         {
-            IsFilling = () => CatchUp.IsFilling,
+            // A full replica never catches up, and erasing may be what makes room.
+            IsCatchingUp = () => CatchUp.IsFilling || (replica.Store.Room == DiskRoom.Ample && !CatchUp.IsCaughtUp),
         };
+        _rows = new(replica, _eraser, cluster, log);
     }
 
     public CatchUpService CatchUp { get; }
@@ -68,6 +75,9 @@ internal sealed class BackgroundWork
     /// <inheritdoc cref="Expirer.StuckLock"/>
     public string? StuckLock => _expirer.StuckLock;
 
+    /// <inheritdoc cref="Eraser.Backlog"/>
+    public long ErasingBacklog => _eraser.Backlog;
+
     public ClockCheck Clocks { get; }
 
     /// <summary>The size of the store, cached for up to a second because it is summed over the files.</summary>
@@ -79,7 +89,7 @@ internal sealed class BackgroundWork
         {
             // In this order: the last row of an older clear epoch raises the floor before the node is tidy, and after
             // a clear in between it is not tidy any more.
-            var (epoch, isTidy) = (_replica.Store.State.Epoch, _eraser.IsTidy);
+            var (epoch, isTidy) = (_replica.Store.State.Epoch, _rows.IsTidy);
             var state = _replica.Store.State;
             return new(state.Epoch, state.Floor.Revision, isTidy && state.Epoch == epoch);
         }
@@ -87,7 +97,7 @@ internal sealed class BackgroundWork
 
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
     public Task RunAsync(Func<bool> hasMajority) => Task.WhenAll(
-        _sharePreparer.RunAsync(_stop), _eraser.RunAsync(_stop), _expirer.RunAsync(_stop),
+        _sharePreparer.RunAsync(_stop), _rows.RunAsync(_stop), _expirer.RunAsync(_stop),
         Driver.RunAsync(_stop), _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
         TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),

@@ -25,8 +25,8 @@ internal sealed class CatchUpService(
     /// </summary>
     public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members);
 
-    /// <summary>Otherwise it would refuse the entries of that share that it has missed, and repair each.</summary>
-    public bool MayPromiseShare => IsCaughtUp && !links.All.Any(link => For(link.Node) is { HasBacklog: true });
+    /// <summary>Whether this replica was caught up after its last pulls, and none is taking long now.</summary>
+    public bool IsCurrent => IsCaughtUp && !links.All.Any(link => For(link.Node) is { HasBacklog: true });
 
     /// <inheritdoc cref="SortedCopy.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext cluster)
 {
-    private const int Page = 500;
+    private const int Page = 1000;
 
     private long _epoch = ReplicaState.Initial.Epoch;
     private long _walked;

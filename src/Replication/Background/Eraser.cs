@@ -1,146 +1,133 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Reclaims the space of deleted and cleared keys (rules R27 to R30). Walks over the tombstones and bare promises of
-/// this replica in the order in which they were stored, and erases each once it is older than the grace period. The
-/// next walk begins at the first row that is left.
+/// Decides which tombstones and bare promises are erased, and when (rules R28 and R29). Two cursors follow the changes
+/// of this replica. The first is a grace period behind, and takes the keys for which this node is responsible. The
+/// second is another grace period behind the first, and takes whatever the other voters have left.
 /// </summary>
-internal sealed class Eraser(
-    IAcceptorStore store, TombstoneEraser tombstones, ClusterContext cluster, ILogger log, Action<Exception> fail)
+internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, ClusterContext cluster)
 {
-    private const int Page = 500;
-
-    /// <summary>Rows erased at the same time: each needs the answers and the commits of all voters.</summary>
-    private const int Parallel = 16;
-
-    /// <summary>The pause between two pages, in milliseconds. Only cleared rows are erased without one.</summary>
-    private const int ShortPause = 50;
-
-    /// <summary>The pause when no row is old enough, in milliseconds.</summary>
-    private const int LongPause = 1000;
-
-    /// <summary>Long pauses between the end of a walk and the start of the next.</summary>
-    private const int PausesBetweenWalks = 60;
-
-    private readonly ClearedRowEraser _cleared = new(store, cluster);
-    private readonly AgeTracker _age = new(cluster.Timing.Grace);
+    /// <summary>Rows that are erased together. They share a round trip and a commit at each voter.</summary>
+    private const int Page = Limits.PageKeys;
 
     /// <summary>
-    /// After twice the grace period any voter erases a tombstone: the responsible voter may have lost its own row in
-    /// the middle of an erasure (rule R28).
+    /// A page also ends at this size: the tombstone of a getdel holds a value, which every voter reads.
     /// </summary>
-    private readonly AgeTracker _overdueAge = new(2 * cluster.Timing.Grace);
-    private readonly LogThrottle _throttle = new(cluster.Time);
-    private long _walked;
-    private int _pauses;
+    private const int PageBytes = 8 * Limits.ValueBytes;
+
+    /// <summary>Rows that are examined for one page. Most have values, or belong to other voters.</summary>
+    private const int MaxExamined = 5 * Page;
+
+    /// <summary>Tombstones that are brought to the other voters at the same time. Each may need a proposal.</summary>
+    private const int ParallelSpreads = 256;
+
+    private readonly ChangeCursor _own = new(store);
+    private readonly AgeTracker _stored = new(cluster.Clock, cluster.Timing.Grace);
+    private readonly ChangeCursor _leftovers = new(store);
 
     /// <summary>
-    /// The change number of the first row that the walk should have erased and that is still there; MaxValue: none.
+    /// When the first cursor passed a row. If the second went by the row's age instead, all voters would erase the same
+    /// rows after an outage. For the same reason, each node waits a little longer than the one before it.
     /// </summary>
-    private long _firstLeft = long.MaxValue;
+    private readonly AgeTracker _passed =
+        new(cluster.Clock, cluster.Timing.Grace + (cluster.Timing.Grace / 8 * (cluster.Self.Number - 1)));
 
-    /// <summary>No row of an older clear epoch is left.</summary>
-    public bool IsTidy => _cleared.IsDone;
+    /// <summary>
+    /// Rows that could not be erased, and from when they are tried again. A page of them stops the cursors.
+    /// </summary>
+    private readonly Queue<(List<ChangedKey> Rows, Deadline Due)> _postponed = new();
 
-    /// <summary>While it is, nothing is erased: a higher floor would refuse the entries that are copied.</summary>
-    public Func<bool> IsFilling { get; init; } = () => false;
+    /// <summary>
+    /// The change that the voters must have examined before erasing resumes after an outage; 0: none.
+    /// </summary>
+    private long _awaited;
 
-    public async Task RunAsync(CancellationToken cancellation)
+    /// <summary>Whether this replica is catching up, which is faster while its floor does not rise.</summary>
+    public Func<bool> IsCatchingUp { get; init; } = () => false;
+
+    /// <summary>The changes that are older than the grace period and were not examined yet. Any thread.</summary>
+    public long Backlog => Math.Max(0, _stored.Aged - _own.Position);
+
+    /// <summary>Erases the next pages of rows that are old enough.</summary>
+    /// <returns>True if more are waiting.</returns>
+    public async Task<bool> StepAsync()
     {
-        while (!cancellation.IsCancellationRequested)
-        {
-            var more = false;
-            try
-            {
-                more = cluster.Node.HasVote
-                    && (store.CountKeys() | await _cleared.WalkAsync() | (!IsFilling() && await WalkAsync()));
-            }
-            catch (StoreException e)
-            {
-                fail(e); // a row that cannot be read ends the node
-                return;
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
-            }
-            // A handover waits until the rows are counted (rule R74).
-            var isUrgent = _cleared.IsErasing || (cluster.Replicas.Quorum.IsJoint && store.HighestOfAll is null);
-            await cluster.Clock.PauseAsync(!more ? LongPause : isUrgent ? 1 : ShortPause, cancellation);
-        }
+        _stored.Sample(store.LastChange);
+        _passed.Sample(_own.Position);
+        if (!await AreVotersReadyAsync()) return false;
+
+        await RetryPostponedAsync();
+        if (_postponed.Sum(page => page.Rows.Count) >= Page) return false;
+
+        await EraseAsync(NextPage(_own, _stored.Aged, row => row.Accepted.IsNone || tombstones.IsResponsible(row.Key)));
+        await EraseAsync(NextPage(_leftovers, _passed.Aged, _ => true));
+        return _own.Position < _stored.Aged || _leftovers.Position < _passed.Aged;
     }
 
-    /// <summary>Handles one page of rows that are old enough.</summary>
-    /// <returns>True if there may be more.</returns>
-    internal async Task<bool> WalkAsync()
+    /// <summary>
+    /// The cursors wait while a voter is away or catches up. It lacks tombstones, and a higher floor would refuse them.
+    /// </summary>
+    private async Task<bool> AreVotersReadyAsync()
     {
-        var old = _age.LastAgedChange(cluster.Clock.Now, store.LastChange);
-        var overdue = _overdueAge.LastAgedChange(cluster.Clock.Now, store.LastChange);
-        if (_walked >= old && ++_pauses > PausesBetweenWalks)
-            (_walked, _pauses, _firstLeft) = (Math.Min(_walked, _firstLeft - 1), 0, long.MaxValue);
-        if (_walked >= old) return false;
-        var page = store.Changes(_walked, Page);
-        foreach (var chunk in page.TakeWhile(row => row.Change <= old).Chunk(Parallel))
+        if (!tombstones.ReachesAllVoters || IsCatchingUp())
         {
-            var wereTried = await Task.WhenAll(
-                chunk.Select(changed => TryEraseAsync(changed, changed.Change <= overdue)));
-            foreach (var (changed, wasTried) in chunk.Zip(wereTried))
-                if (wasTried && changed.Change < _firstLeft && store.Read(changed.Key) is not null)
-                    _firstLeft = changed.Change;
+            _awaited = store.LastChange;
+            return false;
         }
-        _walked = page.Count < Page || page[^1].Change > old ? old : page[^1].Change;
-        return _walked < old;
+        if (_awaited > 0 && await tombstones.HaveVotersExaminedAsync(_awaited)) _awaited = 0;
+        return _awaited == 0;
     }
 
-    /// <returns>False if there is nothing to erase.</returns>
-    private async Task<bool> TryEraseAsync(ChangedKey aged, bool isOverdue)
+    private List<ChangedKey> NextPage(ChangeCursor cursor, long limit, Predicate<ChangedKey> isMine)
     {
-        var key = aged.Key;
-        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
-        if (store.IsKnownToHaveValue(key)) return false;
-        if (store.Read(key) is not { Entry: null or { IsVacant: true } } row) return false;
-        // The key has changed since the page was read. Its new tombstone is young, and retries still need its ids.
-        if (row.Accepted != aged.Accepted) return false;
-        if (row.Entry is not { } entry)
-            await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
-        else if (entry.Epoch == epoch && (isOverdue || tombstones.IsResponsible(key)))
-            await tombstones.EraseAsync(key, epoch, row.Accepted);
-        return true;
+        var page = new List<ChangedKey>();
+        var bytes = 0;
+        for (var examined = 0; examined < MaxExamined && page.Count < Page && bytes < PageBytes; examined++)
+        {
+            if (!cursor.TryTake(limit, out var aged)) break;
+            if (!isMine(aged) || Erasable(aged) is not { } row) continue;
+            page.Add(aged);
+            bytes += row.Entry?.Bytes ?? 0;
+        }
+        return page;
     }
-}
 
-/// <summary>
-/// Samples the last change number over time, so that the age of a row is known without a timestamp in the row.
-/// </summary>
-/// <param name="grace">Milliseconds after which a row is old enough.</param>
-internal sealed class AgeTracker(long grace)
-{
-    /// <summary>Samples per grace period: the age is known to a hundredth of it.</summary>
-    private const int Samples = 100;
-
-    private readonly Queue<(long At, long Change)> _samples = new();
-    private long _nextSampleAt;
-    private long _aged;
-
-    /// <returns>The change number up to which every row is older than the grace.</returns>
-    public long LastAgedChange(long now, long lastChange)
+    /// <returns>
+    /// The row, if it is still the bare promise or the vacant tombstone that has aged; otherwise null.
+    /// </returns>
+    private Register? Erasable(ChangedKey aged)
     {
-        if (now >= _nextSampleAt)
+        if (store.IsKnownToHaveValue(aged.Key) || store.ReadOnce(aged.Key) is not { } row) return null;
+        // The key has changed since its change was read. A tombstone would be young, and retries still need its ids.
+        if (row.Accepted != aged.Accepted) return null;
+        if (row.Entry is not { } entry) return row;
+        return entry.IsVacant && entry.Epoch == ClearEpochs.Of(aged.Key, cluster.Terms.Epoch) ? row : null;
+    }
+
+    /// <summary>
+    /// Erases a page. A tombstone that a voter lacks is not repaired yet: another node may be in the middle of erasing
+    /// it, and the repair would write it again.
+    /// </summary>
+    private async Task EraseAsync(List<ChangedKey> page) => Postpone(await tombstones.EraseAsync(page) ?? page);
+
+    private void Postpone(List<ChangedKey> rows)
+    {
+        if (rows.Count > 0) _postponed.Enqueue((rows, cluster.Clock.RoundEnd));
+    }
+
+    /// <summary>Tries the postponed rows again, after bringing their tombstones to all voters.</summary>
+    private async Task RetryPostponedAsync()
+    {
+        for (var pages = _postponed.Count; pages > 0 && cluster.Clock.IsPast(_postponed.Peek().Due); pages--)
         {
-            _samples.Enqueue((now, lastChange));
-            _nextSampleAt = now + Math.Max(1, grace / Samples);
+            var rows = _postponed.Dequeue().Rows;
+            foreach (var chunk in rows.Chunk(ParallelSpreads))
+                await Task.WhenAll(chunk.Select(aged => tombstones.SpreadAsync(aged.Key, Erasable(aged))));
+            await EraseAsync(rows.FindAll(aged => Erasable(aged) is not null));
         }
-        while (_samples.TryPeek(out var sample) && now - sample.At >= grace)
-        {
-            _aged = sample.Change;
-            _samples.Dequeue();
-        }
-        return _aged;
     }
 }

@@ -10,17 +10,15 @@ namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Deletes expired keys that are not read, through consensus (rule R25), ends the locks of transactions that stay
-/// (rule R100), and trims histories (rule R134). Every node knows the keys that expire next.
-/// For each key the reachable nodes take turns in the order of a rendezvous hash: the first one owns the key, and the
-/// others leave it alone for as long as that node is seen to delete keys.
+/// (rule R100), and trims histories (rule R134). Every node knows the keys that are due next, from its commits and from
+/// an <see cref="ExpiryWalk"/>, and acts on each when <see cref="ExpiryTurns"/> says so.
 /// </summary>
-internal sealed class Expirer(
-    Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = Expirer.MaxKeys)
+internal sealed class Expirer
 {
     /// <summary>Keys in memory, about 200 bytes each. If more keys expire, the store is walked repeatedly.</summary>
     private const int MaxKeys = 50_000;
 
-    /// <summary>The pause between two turns while keys are due soon; all pauses are in milliseconds.</summary>
+    /// <summary>The pause between two steps while keys are due soon; all pauses are in milliseconds.</summary>
     private const int Pause = 100;
 
     /// <summary>
@@ -28,21 +26,29 @@ internal sealed class Expirer(
     /// that much later.
     /// </summary>
     private const int IdlePause = 500;
-    private const int WalkPause = 10;
-    private const int RetryAfter = 1000;
 
-    /// <summary>How long a node waits for each node before it, plus a random part that depends on the key.</summary>
-    private const int TakeoverDelay = 2000;
-    private const int TakeoverJitter = 500;
+    /// <summary>The pause between two steps of a walk.</summary>
+    private const int WalkPause = 5;
+    private const int RetryAfter = 1000;
 
     /// <summary>
     /// Keys that expire together share frames and commits. A change of a client waits for one such chunk at most.
     /// </summary>
     private const int Parallel = 256;
 
-    private const int Page = 500;
+    private readonly Replica _replica;
+    private readonly QuorumOperations _store;
+    private readonly ClusterContext _cluster;
+    private readonly ILogger _log;
+    private readonly ExpiryQueue _expiries;
+    private readonly ExpiryWalk _walk;
+    private readonly ExpiryTurns _turns;
 
-    private readonly ExpiryQueue _expiries = new(bound);
+    /// <summary>The keys that are being deleted, unlocked or trimmed; at most <see cref="Parallel"/>.</summary>
+    private readonly Dictionary<Key, Task> _running = [];
+
+    /// <summary>Those of the running tasks that the last step has begun.</summary>
+    private readonly List<Task> _begun = [];
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
 
     /// <summary>
@@ -50,23 +56,39 @@ internal sealed class Expirer(
     /// never queued or read. It is its own lock.
     /// </summary>
     private readonly Dictionary<Key, long> _locked = [];
-    private readonly LogThrottle _throttle = new(cluster.Time);
+    private readonly LogThrottle _throttle;
 
-    /// <summary>For each other node, when a key that it owns was last found to have been deleted.</summary>
-    private readonly Dictionary<NodeId, long> _working = [];
     /// <summary>Some of the locks that this node has failed to end.</summary>
     private readonly ConcurrentDictionary<Key, KeyLock> _stuck = new();
-
-    private bool _isWalked;
 
     /// <summary>The version of the history policies at the last walk, and when it was first seen here.</summary>
     private (long Version, long Since) _policies;
     private long _busyUntil;
 
+    public Expirer(Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
+    {
+        _replica = replica;
+        _store = store;
+        _cluster = cluster;
+        _log = log;
+        _throttle = new(cluster.Time);
+        _expiries = new(bound);
+        _walk = new(replica.Store, _expiries, cluster.Clock, () => IsBehind());
+        _turns = new(cluster, () => Yielding());
+    }
+
+    /// <summary>
+    /// Whether this replica may lack recent changes, so that its rows may show expiries that are gone.
+    /// </summary>
+    public Func<bool> IsBehind { get; init; } = () => false;
+
+    /// <inheritdoc cref="KeyOwners.Yielding"/>
+    public Func<NodeSet> Yielding { get; init; } = () => default;
+
     /// <summary>
     /// A moment ago more keys were due than are deleted at a time. Other nodes and watchers may still be at them.
     /// </summary>
-    public bool HasBacklog => cluster.Clock.Now < Volatile.Read(ref _busyUntil);
+    public bool HasBacklog => _cluster.Clock.Now < Volatile.Read(ref _busyUntil);
 
     /// <summary>
     /// A message for the operator about the oldest lock that this node could not release, or null.
@@ -78,21 +100,23 @@ internal sealed class Expirer(
         : null;
 
     /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
-    private long Now => cluster.StoreTime.Median.Earliest;
+    private long Now => _cluster.StoreTime.Median.Earliest;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        replica.Committed += Announce;
+        _replica.Committed += Announce;
         while (!cancellation.IsCancellationRequested)
         {
             try
             {
                 TakeAnnounced();
-                if (cluster.Node.HasVote) await RunOnceAsync(cancellation);
+                _begun.Clear();
+                await RemoveFinishedAsync();
+                if (_cluster.Node.HasVote) Step();
             }
             catch (StoreException e)
             {
-                replica.Fail(e);
+                _replica.Fail(e);
                 return;
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
@@ -101,12 +125,11 @@ internal sealed class Expirer(
             }
             catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
             {
-                if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(log, cluster.Self, e.Message);
+                if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(_log, _cluster.Self, e.Message);
             }
-            var isDueSoon = _expiries.EarliestDue <= Now + (2 * IdlePause);
-            await cluster.Clock.PauseAsync(isDueSoon ? Pause : IdlePause, cancellation);
+            await PauseAsync(cancellation);
         }
-        replica.Committed -= Announce;
+        _replica.Committed -= Announce;
     }
 
     /// <summary>On the thread of the writer. The same value may be announced more than once.</summary>
@@ -125,42 +148,59 @@ internal sealed class Expirer(
     private bool NoteLock(Key key, bool isLocked)
     {
         lock (_locked)
-            if (isLocked) _locked[key] = Now + cluster.Timing.Suspicion;
+            if (isLocked) _locked[key] = Now + _cluster.Timing.Suspicion;
             else if (_locked.Count > 0) _locked.Remove(key);
         return isLocked;
     }
 
-    /// <summary>Deletes the keys that are due, and walks the store when the known keys run out.</summary>
-    internal async Task RunOnceAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Advances the walk, and begins to delete the keys that are due. It waits for no delete: on a busy node one is
+    /// always running, and the walk would starve.
+    /// </summary>
+    private void Step()
     {
-        TakeAnnounced();
-        if (cluster.Policies.Last.Version is var version && version != _policies.Version)
-            (_policies, _isWalked) = ((version, Now), false);
-        if (!_isWalked || _expiries.Horizon <= Now + TakeoverDelay) await WalkAsync(cancellation);
-        await ExpireDueAsync(cancellation);
+        var now = Now;
+        if (_cluster.Policies.Last.Version is var version && version != _policies.Version)
+        {
+            // Other policies make other histories due.
+            _policies = (version, now);
+            _walk.Restart();
+        }
+        _walk.Step(now, row => QueueWalked(row, now));
+        while (_running.Count < Parallel && _expiries.TryTake(now, out var key))
+        {
+            if (_running.ContainsKey(key)) Requeue(key, now + Pause);
+            else if (DueEntry(key, now) is { } due) _begun.Add(_running[key] = HandleAsync(key, due));
+        }
+        if (_running.Count == Parallel) Volatile.Write(ref _busyUntil, _cluster.Clock.Now + IdlePause);
     }
 
-    private async Task ExpireDueAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Waits for the next step. With a backlog, that is as soon as the keys of this one are done. A key that is stuck
+    /// delays the others by one pause at most.
+    /// </summary>
+    private Task PauseAsync(CancellationToken cancellation)
     {
-        var deleting = new List<Task>(Parallel);
-        while (!cancellation.IsCancellationRequested)
-        {
-            var (now, taken) = (Now, 0);
-            deleting.Clear();
-            for (; deleting.Count < Parallel && _expiries.TryTake(now, out var key); taken++)
-                if (DueEntry(key, now) is { } overdue)
-                    deleting.Add(ExpireAsync(key, overdue));
-            if (deleting.Count == Parallel) Volatile.Write(ref _busyUntil, cluster.Clock.Now + IdlePause);
-            if (taken == 0) return;
-            await Task.WhenAll(deleting).WaitAsync(cancellation);
-            TakeAnnounced();
-        }
+        var isWalking = _walk.IsRunning && _cluster.Node.HasVote;
+        var isDueSoon = Math.Min(_expiries.EarliestDue, _expiries.Horizon) <= Now + (2 * IdlePause);
+        var pause = _cluster.Clock.PauseAsync(isWalking ? WalkPause : isDueSoon ? Pause : IdlePause, cancellation);
+        if (_running.Count < Parallel || _begun.Count == 0) return pause;
+        // Without the short pause, deletes that fail immediately would keep this thread.
+        return Task.WhenAny(pause, Task.WhenAll([.. _begun, _cluster.Clock.PauseAsync(1, cancellation)]));
+    }
+
+    /// <summary>Throws if one of the finished tasks has.</summary>
+    private async Task RemoveFinishedAsync()
+    {
+        foreach (var (key, task) in _running)
+            if (task.IsCompleted && _running.Remove(key))
+                await task;
     }
 
     private void TakeAnnounced()
     {
         while (_announced.TryDequeue(out var announced)) _expiries.Set(announced.Key, announced.At);
-        var soon = Now + (cluster.Timing.Suspicion / 2);
+        var soon = Now + (_cluster.Timing.Suspicion / 2);
         lock (_locked)
             foreach (var (key, at) in _locked)
                 if (at <= soon && _locked.Remove(key))
@@ -168,51 +208,38 @@ internal sealed class Expirer(
     }
 
     /// <summary>
-    /// Walks the store after a start, after a change of the history policies, and when more keys expire than fit into
-    /// memory. What is due is deleted meanwhile: with millions of keys a walk takes minutes.
+    /// Queues a row that the walk has found. An overdue one is queued for this node's turn, or the backlog of other
+    /// nodes would crowd this node's keys out of the queue.
     /// </summary>
-    private async Task WalkAsync(CancellationToken cancellation)
+    private void QueueWalked(ChangedKey row, long now)
     {
-        _isWalked = false;
-        _expiries.Begin();
-        var walked = 0L;
-        while (!cancellation.IsCancellationRequested)
-        {
-            var page = replica.Store.Changes(walked, Page);
-            foreach (var changed in page)
-                if (changed.ExpiresAt > 0)
-                    _expiries.Set(changed.Key, changed.ExpiresAt);
-            if (page.Count < Page) break;
-            walked = page[^1].Change;
-            await ExpireDueAsync(cancellation);
-            await cluster.Clock.PauseAsync(WalkPause, cancellation);
-            TakeAnnounced();
-        }
-        _isWalked = !cancellation.IsCancellationRequested;
+        var at = row.ExpiresAt == ChangedKey.MustBeRead
+            ? NeedsActionAt(row.Key, _replica.ReadLocal(row.Key), now)
+            : row.ExpiresAt;
+        if (at != 0) _expiries.Set(row.Key, at > now ? at : _turns.TurnOf(row.Key, at));
     }
 
     /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
-        var entry = replica.ReadLocal(key);
+        var entry = _replica.ReadLocal(key);
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
-        if (entry is null or { Lock: null, ExpiresAt: 0, HasPast: false }) return null;
-        var before = NodesBefore(key);
-        if (entry is { IsExpiry: true, HasPast: false } && before.Count > 0) _working[before[0]] = now;
-        var at = entry.Lock is { } held ? Math.Min(held.ArrivedAt + cluster.Timing.Suspicion, now)
-            : DueAt(key, entry);
+        var at = NeedsActionAt(key, entry, now);
         if (at == 0) return null;
-        var turn = at;
-        if (before.Count > 0)
-        {
-            var stagger = (int)(Rendezvous.Weight(key, cluster.Self) % TakeoverJitter);
-            turn = Math.Max(
-                at, Math.Max(at, _working.GetValueOrDefault(before[0])) + (before.Count * TakeoverDelay) + stagger);
-        }
+        var turn = _turns.TurnOf(key, at);
         if (turn <= now) return entry;
-        Requeue(key, turn);
+        // Not through the announcements, where this time could replace that of a later commit.
+        _expiries.Set(key, turn);
         return null;
     }
+
+    /// <summary>When the entry's lock has stayed too long, or else <see cref="DueAt"/>; 0: never.</summary>
+    private long NeedsActionAt(Key key, Entry? entry, long now) => entry switch
+    {
+        null => 0,
+        { Lock: { } held } => Math.Min(held.ArrivedAt + _cluster.Timing.Suspicion, now),
+        _ => DueAt(key, entry),
+    };
 
     /// <summary>
     /// When its value expires or its history must be trimmed; 0: never. What new policies make due is due from their
@@ -221,23 +248,34 @@ internal sealed class Expirer(
     private long DueAt(Key key, Entry entry)
     {
         var expiresAt = entry.IsTombstone ? 0 : entry.ExpiresAt;
-        if (!entry.HasPast || HistoryRules.TrimAt(entry, cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
+        if (!entry.HasPast || HistoryRules.TrimAt(entry, _cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
             return expiresAt;
         return Math.Min(Math.Max(trimAt, _policies.Since), expiresAt == 0 ? long.MaxValue : expiresAt);
+    }
+
+    private Task HandleAsync(Key key, Entry due)
+    {
+        if (due.Lock is { } held) return EndLockAsync(key, held);
+        return due.HasPast && !_cluster.StoreTime.IsDue(due) ? TrimAsync(key, due) : ExpireAsync(key, due);
     }
 
     /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
-        if (overdue.Lock is { } held) await EndLockAsync(key, held);
-        else if (overdue.HasPast && !cluster.StoreTime.IsDue(overdue)) await TrimAsync(key, overdue);
-        else if (await store.ExpireAsync(key, overdue) is not WriteResult.Committed) Requeue(key, Now + RetryAfter);
+        // A replica that is behind holds many values that were renewed or deleted since. A read finds that out without
+        // the prepare and the write of a failed delete. The replicas that have the later entry take care of it.
+        if (IsBehind() && (await _store.TryReadEntryAsync(key))?.Entry?.Revision > overdue.Revision)
+            _walk.CountOutdated();
+        else if (await _store.ExpireAsync(key, overdue) is WriteResult.Committed)
+            _walk.CountExpired();
+        else
+            Requeue(key, Now + RetryAfter);
     }
 
     /// <summary>The key is looked at again, since the trim may have failed, or followed newer policies.</summary>
     private async Task TrimAsync(Key key, Entry held)
     {
-        await store.TrimAsync(key, held);
+        await _store.TrimAsync(key, held);
         Requeue(key, Now + RetryAfter);
     }
 
@@ -245,9 +283,9 @@ internal sealed class Expirer(
     private async Task EndLockAsync(Key key, KeyLock held)
     {
         // A large transaction may need all its time, and nothing waits for this key.
-        var isOverdue = Math.Abs(Now - held.ArrivedAt) >= cluster.Timing.Operation;
+        var isOverdue = Math.Abs(Now - held.ArrivedAt) >= _cluster.Timing.Operation;
         // An exhausted disk would refuse the release, and each try would take more of what is left.
-        if (replica.Store.Room < DiskRoom.Exhausted && await store.EndLockAsync(key, held, isOverdue))
+        if (_replica.Store.Room < DiskRoom.Exhausted && await _store.EndLockAsync(key, held, isOverdue))
             _stuck.TryRemove(key, out _);
         else if (isOverdue && _stuck.Count < Parallel) _stuck[key] = held;
         Requeue(key, Now + RetryAfter);
@@ -255,13 +293,4 @@ internal sealed class Expirer(
 
     /// <summary>Through the queue, since several keys are handled in parallel.</summary>
     private void Requeue(Key key, long at) => _announced.Enqueue((key, at));
-
-    /// <summary>The reachable nodes that come before this one for the key, the first one first.</summary>
-    private List<NodeId> NodesBefore(Key key)
-    {
-        var own = Rendezvous.Weight(key, cluster.Self);
-        return [.. cluster.Replicas.Links.Where(link => link is { IsReachable: true, IsFilling: false })
-            .Select(link => link.Node).Where(node => Rendezvous.Weight(key, node) > own)
-            .OrderByDescending(node => Rendezvous.Weight(key, node))];
-    }
 }

@@ -4,29 +4,47 @@ namespace OrleansKv.Replication.Background;
 /// A bounded queue of the keys that expire next. Keys that expire after the horizon are dropped; a later walk
 /// over the store finds them. Not thread-safe.
 /// </summary>
-/// <param name="bound">Keys kept after a trim; the queue is trimmed when it has twice as many.</param>
-internal sealed class ExpiryQueue(int bound)
+/// <param name="smallestBound">The keys that a trim keeps, unless the store is very large.</param>
+internal sealed class ExpiryQueue(int smallestBound)
 {
+    /// <summary>
+    /// The bound grows by one key for so many rows. Each refill reads all rows, so with a fixed bound the cost of one
+    /// expiry would grow with the store.
+    /// </summary>
+    private const int RowsPerKey = 64;
+
     private readonly Dictionary<Key, long> _dueAt = [];
     private readonly PriorityQueue<Key, long> _next = new();
+    private long _rows;
 
     /// <summary>All keys that are due before this time are here; MaxValue: all keys are.</summary>
     public long Horizon { get; private set; } = long.MaxValue;
 
     public int Count => _dueAt.Count;
 
+    /// <summary>Whether enough keys were taken to make a refill worthwhile.</summary>
+    public bool HasRoom => Count <= Bound * 3 / 4;
+
     /// <summary>A lower bound of the next due time; MaxValue when the queue is empty.</summary>
     public long EarliestDue => _next.TryPeek(out _, out var at) ? at : long.MaxValue;
 
+    /// <summary>Keys kept after a trim; the queue is trimmed when it has twice as many.</summary>
+    private int Bound => (int)Math.Max(smallestBound, _rows / RowsPerKey);
+
     /// <summary>Called when a walk over the whole store starts: resets the horizon.</summary>
-    public void Begin() => Horizon = long.MaxValue;
+    /// <param name="rows">The size of the store.</param>
+    public void Begin(long rows)
+    {
+        Horizon = long.MaxValue;
+        _rows = rows;
+    }
 
     /// <summary>Sets when the key is due; replaces an earlier setting.</summary>
     public void Set(Key key, long due)
     {
         if (due >= Horizon) _dueAt.Remove(key); // the next walk finds it
         else if (!_dueAt.TryGetValue(key, out var known) || Record(key, known, due)) Add(key, due);
-        if (_dueAt.Count >= 2 * bound) Trim();
+        if (_dueAt.Count >= 2 * Bound) Trim();
     }
 
     /// <summary>Removes a key that is due.</summary>
@@ -54,14 +72,14 @@ internal sealed class ExpiryQueue(int bound)
     {
         _dueAt[key] = due;
         _next.Enqueue(key, due);
-        if (_next.Count > 4 * bound) Rebuild(); // it contains outdated elements
+        if (_next.Count > 4 * Bound) Rebuild(); // it contains outdated elements
     }
 
     private void Trim()
     {
         var byTime = _dueAt.OrderBy(pair => pair.Value).ToArray();
-        Horizon = byTime[bound].Value;
-        foreach (var (key, _) in byTime.Skip(bound)) _dueAt.Remove(key);
+        Horizon = byTime[Bound].Value;
+        foreach (var (key, _) in byTime.Skip(Bound)) _dueAt.Remove(key);
         Rebuild();
     }
 

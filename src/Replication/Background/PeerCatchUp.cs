@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -8,7 +9,7 @@ namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Catch-up from one peer: fetches what the peer has stored since the last pull, and passes newer
-/// entries through the ordinary accept rule (rules R31 to R33).
+/// entries through the ordinary accept rule (rules R31 to R33), or learns them if they are chosen (R147).
 /// </summary>
 /// <param name="status">The last status of that disk of the peer; null before its first pong.</param>
 /// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
@@ -36,6 +37,8 @@ internal sealed class PeerCatchUp(
     private const ConfigureAwaitOptions Quietly =
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
+    private readonly ChosenCopies _chosen = new(link.Node, replica.Store, cluster);
+    private readonly WakeablePause _pause = new(cluster.Time);
     private long? _progress;
     private bool _hasPulled;
     private SortedCopy? _sorted;
@@ -118,8 +121,9 @@ internal sealed class PeerCatchUp(
                 IsCaughtUp = false;
                 until = 0;
             }
-            await cluster.Clock.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
-            if (until - _position > ShortPage) await WaitAsync(Stagger, cancellation);
+            await _pause.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            var isAwaited = Volatile.Read(ref _copiesAsked) > _copiesDone;
+            if (until - _position > ShortPage && !isAwaited) await WaitAsync(Stagger, cancellation);
         }
     }
 
@@ -127,7 +131,12 @@ internal sealed class PeerCatchUp(
     /// Asks for a whole copy beside the usual pulls. These leave out keys that change again before they are examined.
     /// </summary>
     /// <returns>What to call <see cref="HasCopied"/> with.</returns>
-    public int AskForCopy() => Interlocked.Increment(ref _copiesAsked);
+    public int AskForCopy()
+    {
+        var asked = Interlocked.Increment(ref _copiesAsked);
+        _pause.Wake();
+        return asked;
+    }
 
     /// <summary>Whether everything that the peer held when that copy was asked for has been examined.</summary>
     public bool HasCopied(int asked) => _copiesDone >= asked;
@@ -278,13 +287,18 @@ internal sealed class PeerCatchUp(
         for (var done = 0; done < keys.Length;)
         {
             var asked = keys[done..(done + Math.Min(keys.Length - done, pace.StepRecords))];
+            // Read before the request: the writer must know of every erasure that follows the peer's answer.
+            var generation = replica.Erasures.Generation;
             var answer = await AskAsync(new PeerRequest.Entries(asked)).WaitAsync(cancellation);
             if (answer is not PeerReply.Entries { Held: { Count: > 0 } held }) return null;
-            var stored = await Task.WhenAll(asked.Zip(held, TryStoreAsync)).WaitAsync(cancellation);
+            var copies = asked.Zip(held, CopyOf).OfType<Request.Accept>().ToList();
+            var chosen = await _chosen.ProveAsync(copies, _configuration).WaitAsync(cancellation);
+            var storing = copies.Select(copy => TryStoreAsync(copy, chosen.Contains(copy.Key) ? generation : null));
+            var stored = await Task.WhenAll(storing).WaitAsync(cancellation);
             if (stored.Contains(false)) return null;
-            refused.AddRange(asked.Take(stored.Length).Where((_, i) => stored[i] is null));
-            done += stored.Length;
-            await PaceAsync(stored.Length, cancellation);
+            refused.AddRange(copies.Where((_, i) => stored[i] is null).Select(copy => copy.Key));
+            done += held.Count;
+            await PaceAsync(held.Count, cancellation);
         }
         return refused;
     }
@@ -328,7 +342,8 @@ internal sealed class PeerCatchUp(
             switch ((answer as PeerReply.Protocol)?.Reply)
             {
                 case Reply.ReadAnswer held:
-                    if (await TryStoreAsync(key, held) is { } isStored) return isStored;
+                    if (CopyOf(key, held) is not { } copy) return true;
+                    if (await TryStoreAsync(copy, provenSince: null) is { } isStored) return isStored;
                     // What was chosen by the repair is fetched like any other record: it may have missed this replica.
                     if (++repairs > MaxRepairs || !await repair(key)) return false;
                     break;
@@ -341,24 +356,34 @@ internal sealed class PeerCatchUp(
         }
     }
 
+    /// <returns>The accept that stores the peer's entry here; null if the peer has none.</returns>
+    private static Request.Accept? CopyOf(Key key, Reply.ReadAnswer held) =>
+        held.Entry is { } entry ? new(key, entry.Epoch, held.Accepted, entry) : null;
+
     /// <summary>
-    /// A refusal by a higher promise means that a proposal was interrupted. Proposing the identity settles the key
-    /// (rule R32).
+    /// Stores a copy. A refusal by a higher promise means that a proposal was interrupted. Proposing the identity
+    /// settles the key (rule R32).
     /// </summary>
+    /// <param name="provenSince">
+    /// See <see cref="ReplicaWork.ProvenSince"/>; null unless it is known to be chosen.
+    /// </param>
     /// <returns>Null if a repair is needed.</returns>
-    private async Task<bool?> TryStoreAsync(Key key, Reply.ReadAnswer held)
+    private async Task<bool?> TryStoreAsync(Request.Accept copy, int? provenSince)
     {
-        if (held is not (var accepted, { } entry)) return true;
-        Interlocked.Add(ref _fetchedBytes, entry.Bytes);
-        var reply = await HandleAsync(new Request.Accept(key, entry.Epoch, accepted, entry));
+        Interlocked.Add(ref _fetchedBytes, copy.Entry.Bytes);
+        // The peer is about to erase this tombstone too. Storing or repairing it would bring it back.
+        if (replica.Erasures.Covers(copy)) return true;
+        var reply = provenSince is { } generation
+            ? await replica.LearnAsync(copy, _configuration, generation)
+            : await HandleAsync(copy);
         // The repair must propose above the promise, or this replica would refuse its accept as well.
         if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
         return reply switch
         {
             Reply.Acceptance or Reply.StaleEpoch => true,
-            Reply.Rejected => Held(key) >= accepted ? true : null,
+            Reply.Rejected => Held(copy.Key) >= copy.Ballot || replica.Erasures.Covers(copy) ? true : null,
             // A delete must not be skipped: it may be what makes room.
-            Reply.Unreachable { IsDiskFull: true } when !entry.IsVacant => _isSkipping = true,
+            Reply.Unreachable { IsDiskFull: true } when !copy.Entry.IsVacant => _isSkipping = true,
             _ => false,
         };
     }

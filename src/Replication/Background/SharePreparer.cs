@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
@@ -15,6 +16,15 @@ internal sealed class SharePreparer(
     /// <summary>Catch-up intervals after which a peer has been caught up with, or is not waited for.</summary>
     private const int MaxWait = 10;
 
+    /// <summary>Milliseconds between two looks at a copy, and the least between two checks of a doubted term.</summary>
+    private const int ShortPause = 10;
+
+    /// <summary>
+    /// Ends when the term is doubted. Erasing voids a term about once in each grace period, and until the next one is
+    /// ready, every key of the share costs a prepare.
+    /// </summary>
+    private readonly WakeablePause _pause = new(cluster.Time);
+
     /// <summary>
     /// The request of an attempt that has failed, unless it was rejected. It is sent again, because each new term ends
     /// the terms that the keys of the share hold.
@@ -25,14 +35,17 @@ internal sealed class SharePreparer(
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (cluster.Share is { IsDoubted: true } doubted && IsPrepared && await IsOutrankedAsync(doubted))
-                cluster.Share = null;
+            if (cluster.Share is { IsDoubted: true } doubted && IsPrepared)
+            {
+                if (await IsOutrankedAsync(doubted)) cluster.Share = null;
+                else await cluster.Clock.PauseAsync(ShortPause, cancellation);
+            }
             if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
             {
                 cluster.Share = null; // the new promise ends a term that is still valid
                 cluster.Share = await TryPrepareAsync(cancellation);
             }
-            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await _pause.PauseAsync(cluster.Timing.CatchUp, cancellation);
         }
     }
 
@@ -66,7 +79,7 @@ internal sealed class SharePreparer(
         if (!quorum.IsMet(settled.With(cluster.Self))) return null;
         if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
         _unfinished = null;
-        return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0);
+        return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0) { Doubted = _pause.Wake };
     }
 
     /// <summary>A key whose row has a higher promise than the term would need a prepare.</summary>
@@ -90,10 +103,12 @@ internal sealed class SharePreparer(
         if (!link.IsVoting || catchUp.For(link.Node) is not { } copy) return null;
         if (!await PromisesAsync(link, request)) return null;
         var asked = copy.AskForCopy();
-        for (var pauses = 0; !copy.HasCopied(asked); pauses++)
+        var began = cluster.Clock.Now;
+        while (!copy.HasCopied(asked))
         {
-            if (pauses == MaxWait || cancellation.IsCancellationRequested) return null;
-            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            var isLate = cluster.Clock.Now - began >= MaxWait * cluster.Timing.CatchUp;
+            if (isLate || cancellation.IsCancellationRequested) return null;
+            await cluster.Clock.PauseAsync(ShortPause, cancellation);
         }
         return await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
             && point.Epoch == request.Epoch

@@ -1,37 +1,103 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Erases a tombstone on all voters once every voter holds exactly it (rule R28). A majority is not enough: the last
+/// Erases tombstones on all voters once every voter holds exactly them (rule R28). A majority is not enough: the last
 /// replica may hold an older value, which would come back.
 /// </summary>
 internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations store)
 {
+    /// <summary>Whether tombstones can be erased at present.</summary>
+    public bool ReachesAllVoters => CanErase(cluster.Replicas.Quorum);
+
     /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
     public bool IsResponsible(Key key) =>
-        Rendezvous.Owner(key.Text, [.. cluster.Replicas.Links.Select(link => link.Node)]) == cluster.Self;
+        Rendezvous.Owner(key.Text, cluster.Replicas.Quorum.Members.ToArray()) == cluster.Self;
 
-    /// <summary>Not while the voters are changed: a disk that gets its vote back would lack it (rule R28).</summary>
-    public async Task EraseAsync(Key key, long epoch, Ballot accepted)
+    /// <summary>
+    /// Whether the catch-up of the other voters has passed a change of this replica. A full one is not asked: it skips
+    /// values, so its position stays behind, and waiting for it would fill the other disks too.
+    /// </summary>
+    public async Task<bool> HaveVotersExaminedAsync(long change)
+    {
+        var request = new PeerRequest.Copies([]) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+        var peers = cluster.Replicas.Links.Where(link => link.Node != cluster.Self && link.HasRoom);
+        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(request, cluster)));
+        return replies.All(reply =>
+            reply is PeerReply.Copies copies && copies.Examined.GetValueOrDefault(cluster.Self, change) >= change);
+    }
+
+    /// <summary>
+    /// Erases a page of tombstones and bare promises. Each request names the ballot that has aged, so a key that
+    /// changes meanwhile keeps its row (rule R27). A slow disk is awaited beyond the timeout of a round.
+    /// </summary>
+    /// <returns>The tombstones that a voter lacks; null if a voter did not answer.</returns>
+    public async Task<List<ChangedKey>?> EraseAsync(List<ChangedKey> page)
     {
         var quorum = cluster.Replicas.Quorum;
+        if (!CanErase(quorum)) return null;
         var links = cluster.Replicas.LinksOf(quorum);
-        if (quorum.IsJoint || !links.All(link => link.IsReachable && !link.IsFilling)) return;
-        var answers = await AskAllAsync(new Request.Read(key, epoch, accepted));
-        if (!answers.All(answer => answer is Reply.ReadAnswer)) return;
-        if (answers.All(answer => ((Reply.ReadAnswer)answer).Accepted == accepted))
-            await AskAllAsync(new Request.Erase(key, epoch, accepted));
-        else
-            await store.RepairAsync(key); // so that all hold the same entry at the next walk
+        var epoch = cluster.Terms.Epoch;
+        var deleted = page.FindAll(row => !row.Accepted.IsNone);
+        if (await AskBallotsAsync(quorum, deleted) is not { } voters) return null;
 
-        async Task<Reply[]> AskAllAsync(Request request)
+        var agreed = new List<ChangedKey>();
+        var lacking = new List<ChangedKey>();
+        foreach (var (index, row) in deleted.Index())
         {
-            var asked = new PeerRequest.Protocol(request) { ConfigurationEpoch = quorum.ConfigurationEpoch };
-            var replies = await Task.WhenAll(links.Select(link => link.AskAsync(asked, cluster)));
-            return [.. replies.Select(reply => reply.ToReply())];
+            var held = Array.ConvertAll(voters, voter => voter.Held[index].Accepted);
+            // An absent row does not count, whatever its floor. Its replica may have missed both the value and the
+            // delete, and may still store a late copy of the value.
+            if (held.All(ballot => ballot == row.Accepted)) agreed.Add(row);
+            // A higher ballot means that the key is in use again, and catch-up replaces the tombstone here.
+            else if (held.Max() <= row.Accepted) lacking.Add(row);
         }
+
+        // A bare promise concerns this replica alone (rule R29).
+        var ofPromises = page.Where(row => row.Accepted.IsNone).Select(row => EraseAtAsync(links[0], row));
+        var ofTombstones = links.SelectMany(link => agreed.Select(row => EraseAtAsync(link, row)));
+        var replies = await Task.WhenAll(ofPromises.Concat(ofTombstones));
+        return replies.Any(reply => reply.ToReply() is Reply.Unreachable) ? null : lacking;
+
+        Task<PeerReply> EraseAtAsync(IReplicaLink link, ChangedKey row)
+        {
+            var erase = new Request.Erase(row.Key, ClearEpochs.Of(row.Key, epoch), row.Accepted);
+            return link.AskAsync(new PeerRequest.Protocol(erase) { ConfigurationEpoch = quorum.ConfigurationEpoch });
+        }
+    }
+
+    /// <summary>
+    /// Sends a tombstone to the other voters, as their catch-up would fetch it (rule R31). Only if a promise refuses it
+    /// is it written again under a higher ballot (R32): that would not help a voter that has no room for it.
+    /// </summary>
+    /// <param name="row">This replica's row. Nothing is sent if it is null or a bare promise.</param>
+    public async Task SpreadAsync(Key key, Register? row)
+    {
+        if (row?.Entry is not { } tombstone) return;
+        var copy = new Request.Accept(key, tombstone.Epoch, row.Accepted, tombstone);
+        var peers = cluster.Replicas.Links.Where(link => link.Node != cluster.Self);
+        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(copy, cluster)));
+        var promises = replies.OfType<Reply.Rejected>().Select(rejected => rejected.Promised).ToList();
+        if (promises.Count == 0) return;
+        cluster.Terms.Observe(promises.Max());
+        await store.RepairAsync(key);
+    }
+
+    /// <summary>Nothing is erased while the voters change: a cancel could bring back a disk that lacks it.</summary>
+    private bool CanErase(Quorum quorum) =>
+        !quorum.IsJoint && cluster.Replicas.LinksOf(quorum).All(link => link.IsReachable && !link.IsFilling);
+
+    /// <returns>What each voter has accepted for these keys; null if one did not answer.</returns>
+    private async Task<PeerReply.Ballots[]?> AskBallotsAsync(Quorum quorum, List<ChangedKey> rows)
+    {
+        if (rows.Count == 0) return [];
+        var links = cluster.Replicas.LinksOf(quorum);
+        var keys = rows.ConvertAll(row => row.Key);
+        var replies = await Task.WhenAll(links.Select(link => link.AskBallotsAsync(keys, quorum)));
+        return replies.Contains(null) ? null : [.. replies.OfType<PeerReply.Ballots>()];
     }
 }

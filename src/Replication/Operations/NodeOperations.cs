@@ -10,6 +10,7 @@ internal sealed class NodeOperations
         ClusterContext cluster, Replica replica, PeerLinks links, QuorumOperations quorum, KeyOwners owners)
     {
         Quorum = quorum;
+        Owners = owners;
         Forwarding = new(cluster, owners, quorum, links, new(replica));
         Forwarded = new(cluster, quorum);
         Dispatches = new(cluster, owners, Forwarding);
@@ -24,6 +25,8 @@ internal sealed class NodeOperations
     }
 
     public QuorumOperations Quorum { get; }
+
+    public KeyOwners Owners { get; }
 
     public Forwarding Forwarding { get; }
 

@@ -62,6 +62,7 @@ internal sealed class DeletedRuns
             _storing.Clear();
             foreach (var (key, row) in batch.Rows)
             {
+                if (row is null) Shrink(key.Text);
                 if (row?.Entry is not { IsTombstone: true, Lock: null }) continue;
                 _lastDeleted = key;
                 if (++_deleted % (2 * ShortestRun) == 0) Hint(key);
@@ -205,6 +206,22 @@ internal sealed class DeletedRuns
         var hasHistories = left.HasHistories || right.HasHistories;
         _runs[at] = new(new(left.Span.From, right.Span.To), left.Rows + right.Rows, _added, hasHistories);
         _runs.RemoveAt(at + 1);
+    }
+
+    /// <summary>
+    /// Takes an erased row out of its run's count, and joins the run with a neighbor if both fit into one. Otherwise a
+    /// scan at the head of a queue would pass the runs of all jobs that were ever erased.
+    /// </summary>
+    private void Shrink(string erased)
+    {
+        if (IndexOf(erased) is not (>= 0 and var at)) return;
+        _runs[at] = _runs[at] with { Rows = Math.Max(0, _runs[at].Rows - 1) };
+        if (at + 1 < _runs.Count && AreAlike(_runs[at], _runs[at + 1])) Merge(at);
+        if (at > 0 && AreAlike(_runs[at - 1], _runs[at])) Merge(at - 1);
+
+        // Runs with a gap between them must stay apart: it may have values.
+        static bool AreAlike(Run left, Run right) =>
+            left.Span.To == right.Span.From && left.HasHistories == right.HasHistories;
     }
 
     private void Split(string key)

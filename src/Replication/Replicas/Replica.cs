@@ -90,6 +90,8 @@ public sealed class Replica : IDisposable
     /// <summary>The ids that the chosen entries of busy keys have lately dropped.</summary>
     internal DroppedIds DroppedIds { get; } = new();
 
+    internal RecentErasures Erasures { get; } = new();
+
     internal ReplicaSnapshots Snapshots { get; }
 
     /// <summary>Changes while requests of the protocol arrive. It is not exact: threads may overwrite it.</summary>
@@ -222,6 +224,18 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
+    /// <summary>Stores a copy that a majority was seen to hold, even below a promise (rule R147).</summary>
+    /// <param name="provenSince">See <see cref="ReplicaWork.ProvenSince"/>.</param>
+    internal Task<Reply> LearnAsync(Request.Accept chosen, long configuration, int provenSince)
+    {
+        var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var receiver = new ReplyCallback(reply => done.TrySetResult(reply));
+        var work = new ReplicaWork(chosen, configuration, receiver, null) { IsCopy = true, ProvenSince = provenSince };
+        if (HasFailed) done.SetResult(Stopped);
+        else if (!_queue.TryAdd(work)) done.SetResult(QueueFull);
+        return done.Task;
+    }
+
     /// <summary>Stores many accepts from catch-up, in the order of their keys. They share a commit.</summary>
     /// <returns>False if one was refused.</returns>
     internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
@@ -337,8 +351,12 @@ public sealed class Replica : IDisposable
             var key = (request as Request.OfKey)?.Key;
             var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey, work) : null;
             if (_store.Room >= DiskRoom.Full && _store.Room >= NeedsRoom(work, row)) return DiskFull;
-            var step = Acceptor.On(state, row, request);
+            var step = Learnable(work) is { } chosen
+                ? Acceptor.Learn(state, row, chosen)
+                : Acceptor.On(state, row, request);
             state = step.State;
+            if (request is Request.Erase erase && step.Row is null && row?.Entry?.Epoch == erase.Epoch)
+                Erasures.Add(erase.Key, erase.Epoch, row.Accepted);
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
             if (request is Request.Accept m && step.Row?.Entry is { IsVacant: false } && !row.HasValueIn(m.Epoch))
                 Runs.Storing(m.Key);
@@ -346,6 +364,15 @@ public sealed class Replica : IDisposable
             return step.Reply;
         }
     }
+
+    /// <summary>
+    /// The copy that this work may store below a promise, or null. If the key was deleted and erased since the peers
+    /// were asked, only the floor keeps the old value from coming back, so the ordinary rule applies (rule R147).
+    /// </summary>
+    private Request.Accept? Learnable(ReplicaWork work) =>
+        work is { ProvenSince: > 0, Request: Request.Accept copy } && !Erasures.MayCover(copy, work.ProvenSince)
+            ? copy
+            : null;
 
     private static long VersionOf(Register? policies) => policies?.Entry?.RevisionOfValue ?? 0;
 

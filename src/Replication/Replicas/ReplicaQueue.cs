@@ -19,6 +19,12 @@ internal readonly record struct ReplicaWork(
     /// <summary>Whether it is one of many copies in the order of their keys.</summary>
     public bool IsSorted { get; init; }
 
+    /// <summary>
+    /// For a copy that is known to be chosen, the <see cref="RecentErasures.Generation"/> before the first peer was
+    /// asked about it; otherwise 0.
+    /// </summary>
+    public int ProvenSince { get; init; }
+
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
 }
 

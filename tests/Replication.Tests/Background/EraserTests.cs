@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Background;
@@ -14,7 +13,7 @@ public sealed class EraserTests : IDisposable
     public EraserTests()
     {
         _tombstones = new(_three.Cluster, _three.Store);
-        _eraser = new(_three.Own, _tombstones, _three.Cluster, NullLogger.Instance, e => throw e);
+        _eraser = new(_three.Own, _tombstones, _three.Cluster);
     }
 
     public void Dispose() => _three.Dispose();
@@ -59,10 +58,16 @@ public sealed class EraserTests : IDisposable
         _three.Cut(2);
         await WalkAfterGraceAsync();
         Assert.NotNull(_three.Row(0, key));
+        Assert.Equal(_three.Own.LastChange, _eraser.Backlog);
+
+        _three.Mend(2);
+        await WalkAsync();
+        Assert.Null(_three.Row(0, key));
+        Assert.Equal(0, _eraser.Backlog);
     }
 
     [Fact]
-    public async Task A_tombstone_is_kept_while_one_voter_holds_an_older_value_and_that_voter_is_repaired()
+    public async Task A_tombstone_is_kept_until_it_has_replaced_the_older_value_of_a_voter()
     {
         var key = Kept("k");
         await _three.SetAsync(key);
@@ -72,8 +77,11 @@ public sealed class EraserTests : IDisposable
         _three.Mend(2);
         await WalkAfterGraceAsync();
         Assert.NotNull(_three.Row(0, key));
-        await _three.SettleAsync(key);
-        Assert.True(_three.Row(2, key)!.Entry!.IsTombstone);
+        Assert.False(_three.Row(2, key)!.Entry!.IsTombstone);
+
+        _three.Time.Advance(TimeSpan.FromMilliseconds(_three.Cluster.Timing.Round));
+        await WalkAsync();
+        Assert.All(Enumerable.Range(0, 3), replica => Assert.Null(_three.Row(replica, key)));
     }
 
     [Fact]
@@ -104,8 +112,8 @@ public sealed class EraserTests : IDisposable
         await DeleteAsync(key);
         await WalkAfterGraceAsync();
         Assert.NotNull(_three.Row(0, key));
-        _three.Time.Advance(Grace);
-        for (var pause = 0; pause <= 61; pause++) await WalkAsync();
+        _three.Time.Advance(Grace / 10);
+        await WalkAfterGraceAsync();
         Assert.Null(_three.Row(0, key));
     }
 
@@ -134,7 +142,7 @@ public sealed class EraserTests : IDisposable
     [Fact]
     public async Task A_cleared_row_that_was_promised_during_the_walk_is_erased_too()
     {
-        const int Rows = 1000; // two pages
+        const int Rows = 2000; // two pages
         var ballot = new Ballot(1, new(1), 1, 1);
         for (var i = 0; i < Rows; i++) await AcceptAsync($"old{i}", ballot, epoch: 1);
         await _three.HandleAsync(0, new Request.InstallEpoch(2));
@@ -182,7 +190,7 @@ public sealed class EraserTests : IDisposable
 
     private async Task WalkAsync()
     {
-        while (await _eraser.WalkAsync())
+        while (await _eraser.StepAsync())
         {
             // Page by page.
         }

@@ -48,7 +48,7 @@ public class ExpiryQueueTests
         for (var walk = 0; left.Count > 0; walk++)
         {
             Assert.InRange(walk, 0, 100);
-            expiries.Begin();
+            expiries.Begin(rows: 0);
             foreach (var key in left) expiries.Set(Key.From(key), 5);
             left.ExceptWith(Take(expiries, 5));
         }

@@ -26,6 +26,8 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
     public bool IsChosen(Change change, long revision) =>
         _changes.Any(applied => applied.Revision == revision && change.IsRequestOf(applied));
 
+    public bool IsChosen(Ballot ballot) => _chosen.ContainsKey(ballot);
+
     public bool IsChosen(OperationId id, long revision) => Revisions(id).Contains(revision);
 
     /// <summary>

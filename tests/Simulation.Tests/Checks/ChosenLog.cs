@@ -46,7 +46,8 @@ internal sealed class ChosenLog(int voters)
         if (row.Accepted > row.Promised)
             throw new Violation(key, $"{node} accepted above its promise: {row}");
         if (row.Entry is not { } entry || before.Row?.Accepted == row.Accepted) return;
-        if (row.Accepted < was)
+        // Only an entry that is chosen already, and cannot be erased, may be stored below a promise (rule R147).
+        if (row.Accepted < was && (entry.IsVacant || !Of(key).IsChosen(row.Accepted)))
             throw new Violation(key, $"{node} promised {was} and accepted {row.Accepted}");
         Of(key).Accept(node, row.Accepted, entry, quorum ?? _first);
     }

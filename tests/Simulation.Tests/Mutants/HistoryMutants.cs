@@ -59,7 +59,7 @@ internal static class HistoryMutants
         Wrong("a history is not trimmed after a restart", "OverdueRevisionsAreHiddenAndTrimmed",
             new(typeof(ChangedKey), "Of", "or { HasPast: true }", "")),
         Wrong("new policies trim no idle key", "AnEndedPolicyTakesItsHistories",
-            new(typeof(Expirer), "RunOnceAsync", "((version, Now), false)", "((version, Now), _isWalked)")),
+            new(typeof(Expirer), "Step", "_walk.Restart();", "")),
         Wrong("a purge does not wait for a lock", "APurgeWaitsForALock",
             new(typeof(Batch), "Trim", "Entry.Lock is not null", "trim.Now < 0")),
         Wrong("a getdel keeps its value", "TakesKeepNoValue",

@@ -75,7 +75,7 @@ internal static class VoterChangeMutants
         In("busy-nodes-leave", "nodes are removed while changes of their clients are open", new(
             typeof(VoterChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
-            typeof(TombstoneEraser), "EraseAsync", "quorum.IsJoint ||", "")),
+            typeof(TombstoneEraser), "CanErase", "!quorum.IsJoint &&", "")),
         In("unlisted", "a removed node is believed", new(
             typeof(LocalNode), "IsStranger", "Members.Count > 1", "Members.Count > 9")),
     ];

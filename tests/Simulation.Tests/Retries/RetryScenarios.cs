@@ -39,7 +39,9 @@ internal static class RetryScenarios
             Seed = seed,
             HasGrains = name is not (nameof(TransactionsDoNotStarveAPut) or nameof(ASoleWriterStaysLocal)
                 or nameof(ASharedKeyStaysAtItsOwner)),
-            Timing = name is nameof(AFirstAttemptArrivesAfterErasing) ? Calm.Timing with { Grace = 7000 } : Calm.Timing,
+            Timing = name is nameof(AFirstAttemptArrivesAfterErasing)
+                ? Calm.Timing with { Grace = 7000 + Calm.Timing.Operation }
+                : Calm.Timing,
         },
         All[name]);
 

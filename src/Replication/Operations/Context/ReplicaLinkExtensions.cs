@@ -35,6 +35,17 @@ internal static class ReplicaLinkExtensions
         return await done.Task;
     }
 
+    /// <summary>
+    /// Asks which ballots the replica has accepted for a page of keys, in the quorum's configuration.
+    /// </summary>
+    /// <returns>Null if it does not answer.</returns>
+    public static async Task<PeerReply.Ballots?> AskBallotsAsync(
+        this IReplicaLink link, IReadOnlyList<Key> keys, Quorum quorum)
+    {
+        var request = new PeerRequest.Ballots(keys) { ConfigurationEpoch = quorum.ConfigurationEpoch };
+        return await link.AskAsync(request) is PeerReply.Ballots reply && reply.Held.Count == keys.Count ? reply : null;
+    }
+
     private static Reply Content(PeerReply reply) =>
         (reply as PeerReply.Protocol)?.Reply ?? new Reply.Unreachable("The replica is not reachable.");
 }

@@ -84,10 +84,9 @@ internal sealed class RetryLogCopy(
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
-        // The ids of an entry are lost with its tombstone, which is erased when it is that old.
         var now = storeTime.Median.Earliest;
         var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
-        var sentAfter = age < timing.Grace ? Math.Max(now - age, received - ClockSlack) : 0;
+        var sentAfter = MayOutliveTombstone(age) ? 0 : Math.Max(now - age, received - ClockSlack);
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
@@ -95,13 +94,19 @@ internal sealed class RetryLogCopy(
     public Change LookUp(RetryLog log, Change change)
     {
         var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
-        if (!noted.IsNone && storeTime.Median.Latest - noted.Milliseconds >= timing.Grace)
+        if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))
             noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
         return isEarlier
             ? change with { Log = log.Version, FirstSentAfter = noted, AbsentUpTo = 0 }
             : change with { Log = log.Version };
     }
+
+    /// <summary>
+    /// Whether the tombstone with the id of a first attempt of this age may be erased before its retry is decided. The
+    /// age is judged now, and the retry may still wait for its key until the operation's deadline.
+    /// </summary>
+    private bool MayOutliveTombstone(long age) => age + timing.Operation >= timing.Grace;
 
     /// <param name="ReadAt">Null: it was never read.</param>
     private sealed record Copy(RetryLog Log, long? ReadAt);

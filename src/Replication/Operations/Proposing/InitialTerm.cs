@@ -12,12 +12,20 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     private volatile bool _isTaken;
 
     /// <summary>
+    /// The share term at the proposer's last operation. A proposer that outlives it claims the next one.
+    /// </summary>
+    private volatile ShareTerm? _share;
+
+    /// <summary>
     /// Called outside the lock of the proposer, because it may read the disk. A row that is outdated when it is used
     /// leads to a term that another proposer has resumed, or that the other replicas reject.
     /// </summary>
     public Found Find()
     {
-        var claim = _isTaken ? null : cluster.Share?.TryClaim(key, cluster.Terms); // before the row is read (rule R57)
+        var share = cluster.Share;
+        var mayClaim = !_isTaken || share != _share;
+        if (mayClaim) _share = share;
+        var claim = mayClaim ? share?.TryClaim(key, cluster.Terms) : null; // before the row is read (rule R57)
         if (!own.TryReadRow(key, out var row))
         {
             claim?.GiveUp();
@@ -37,12 +45,19 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     public void ApplyTo(Found found, Proposer proposer)
     {
         var configuration = cluster.Terms.ConfigurationEpoch;
-        if (_isTaken) found.Discard();
+        if (_isTaken) ClaimAgain(found, proposer);
         else if (found.Claimed is var (claim, promise)) proposer.Adopt(claim, promise);
         else if (cluster.Parked.TryTake(found.Row, cluster.Self, configuration) is var (last, chosen))
             proposer.Resume(last, chosen, configuration);
         _isTaken = true;
         if (proposer.IsBetweenRounds) proposer.Observe(found.Promised);
+    }
+
+    private static void ClaimAgain(Found found, Proposer proposer)
+    {
+        if (found.Claimed is not var (claim, promise) || proposer.TryAdoptAgain(claim, promise)) return;
+        claim.GiveUp();
+        if (proposer.IsBetweenRounds) proposer.Observe(claim.Term);
     }
 
     /// <summary>What this node's replica holds of the key.</summary>

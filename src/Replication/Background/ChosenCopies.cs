@@ -1,0 +1,45 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Finds out which of the entries that catch-up has fetched from one peer are chosen (rule R147). Erasing raises the
+/// floor of this replica above entries that it has missed, and without this proof each would need a repair.
+/// </summary>
+/// <param name="source">The peer from which the entries are fetched.</param>
+internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterContext cluster)
+{
+    /// <summary>Asks the other peers about those values that the floor, a seal or a share promise may refuse.</summary>
+    /// <param name="configuration">The configuration epoch in which the source has sent them.</param>
+    /// <returns>The keys whose copies a majority holds under the same ballot (rule R20).</returns>
+    public async Task<HashSet<Key>> ProveAsync(List<Request.Accept> copies, long configuration)
+    {
+        var quorum = cluster.Replicas.Quorum;
+        // A handover relies on it that a sealed replica stores nothing below its seal (rule R75).
+        if (quorum.IsJoint || quorum.ConfigurationEpoch != configuration) return [];
+        var state = store.State;
+        var low = copies.FindAll(copy =>
+            !copy.Entry.IsVacant && copy.Ballot < Acceptor.Promised(state, row: null, copy.Key));
+        if (low.Count == 0) return [];
+
+        var keys = low.ConvertAll(copy => copy.Key);
+        var asking = cluster.Replicas.LinksOf(quorum)
+            .Where(link => link.Node != cluster.Self && link.Node != source)
+            .Select(async link => (link.Node, Reply: await link.AskBallotsAsync(keys, quorum)))
+            .ToList();
+        var holders = low.ConvertAll(_ => NodeSet.Of(source));
+        // A slow peer is awaited only while the others prove too little.
+        while (asking.Count > 0 && !holders.TrueForAll(quorum.IsMet))
+        {
+            var answered = await Task.WhenAny(asking);
+            asking.Remove(answered);
+            var (peer, reply) = await answered;
+            for (var i = 0; i < low.Count; i++)
+                if (reply?.Held[i].Accepted == low[i].Ballot)
+                    holders[i] = holders[i].With(peer);
+        }
+        return [.. keys.Where((_, i) => quorum.IsMet(holders[i]))];
+    }
+}

@@ -1,0 +1,75 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Runs the jobs that pass over the rows of this replica: counting them after a start, and erasing cleared and deleted
+/// keys. Each has a loop of its own, so that a long pass or a slow voter holds up no other.
+/// </summary>
+internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext cluster, ILogger log)
+{
+    /// <summary>Milliseconds between two pages of a job that something is waiting for.</summary>
+    private const int ShortPause = 1;
+
+    /// <summary>Milliseconds between two pages for which every row is read from the disk.</summary>
+    private const int ReadingPause = 50;
+
+    /// <summary>Milliseconds between two looks while a job has nothing to do.</summary>
+    private const int IdlePause = 1000;
+
+    private readonly ClearedRowEraser _cleared = new(replica.Store, cluster);
+    private readonly LogThrottle _throttle = new(cluster.Time);
+
+    /// <summary>Whether no row of an older clear epoch is left.</summary>
+    public bool IsTidy => _cleared.IsDone;
+
+    public Task RunAsync(CancellationToken cancellation) => Task.WhenAll(
+        RepeatAsync(() => Task.FromResult(Count()), cancellation),
+        RepeatAsync(EraseClearedAsync, cancellation),
+        RepeatAsync(async () => await eraser.StepAsync() ? ShortPause : IdlePause, cancellation));
+
+    private int Count()
+    {
+        if (!replica.Store.CountKeys()) return IdlePause;
+        // A handover waits until the rows are counted (rule R74).
+        return cluster.Replicas.Quorum.IsJoint && replica.Store.HighestOfAll is null ? ShortPause : ReadingPause;
+    }
+
+    private async Task<int> EraseClearedAsync()
+    {
+        if (!await _cleared.WalkAsync()) return IdlePause;
+        // The share terms of the peers wait for this pass (rule R58). Once the keys are counted, it reads few rows.
+        return _cleared.IsErasing || replica.Store.Keys is not null ? ShortPause : ReadingPause;
+    }
+
+    /// <param name="step">Handles one page, and returns the pause before the next.</param>
+    private async Task RepeatAsync(Func<Task<int>> step, CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            var pause = IdlePause;
+            try
+            {
+                if (cluster.Node.HasVote) pause = await step().WaitAsync(cancellation);
+            }
+            catch (StoreException e)
+            {
+                replica.Fail(e); // a row that cannot be read ends the node
+                return;
+            }
+            catch (Exception) when (cancellation.IsCancellationRequested)
+            {
+                // The node is stopping.
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
+            }
+            await cluster.Clock.PauseAsync(pause, cancellation);
+        }
+    }
+}

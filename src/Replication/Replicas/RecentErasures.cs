@@ -1,0 +1,49 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>
+/// The tombstones that this replica has erased last. On disk, an erased key looks like one that the replica has missed,
+/// and catch-up must tell the two apart for entries that it fetched a moment ago (rule R147).
+/// </summary>
+/// <remarks>Thread-safe. Evicted in two generations: when the newer one is full, the older one is dropped.</remarks>
+internal sealed class RecentErasures
+{
+    /// <summary>Tombstones in a generation: more than the erasers of all voters have in flight.</summary>
+    internal const int Capacity = 8192;
+
+    private readonly Lock _gate = new();
+    private Dictionary<(Key, long Epoch), Ballot> _newer = [];
+    private Dictionary<(Key, long Epoch), Ballot> _older = [];
+    private volatile int _generation = 1;
+
+    /// <summary>The number of the newer generation; never 0.</summary>
+    public int Generation => _generation;
+
+    /// <summary>Called by the writer for each row that it erases.</summary>
+    public void Add(Key key, long epoch, Ballot accepted)
+    {
+        lock (_gate)
+        {
+            if (_newer.Count >= Capacity)
+            {
+                (_older, _newer) = (_newer, _older);
+                _newer.Clear();
+                _generation++;
+            }
+            _newer[(key, epoch)] = accepted;
+        }
+    }
+
+    /// <summary>Whether the replica is known to have erased this entry, or a later one of its key.</summary>
+    public bool Covers(Request.Accept copy)
+    {
+        var register = (copy.Key, copy.Epoch);
+        lock (_gate)
+            return _newer.GetValueOrDefault(register) >= copy.Ballot
+                || _older.GetValueOrDefault(register) >= copy.Ballot;
+    }
+
+    /// <summary>Whether that may have happened in the given generation or since. For the writer.</summary>
+    public bool MayCover(Request.Accept copy, int generation) => _generation > generation + 1 || Covers(copy);
+}
