@@ -129,9 +129,9 @@ internal static class Seeds
 
     /// <exception cref="InvalidOperationException">KV_THEME names no theme, so nothing would run.</exception>
     public static bool Includes(string? theme) =>
-        Theme is null || Themes.All.ContainsKey(Theme) || ShellThemes.All.ContainsKey(Theme)
+        Theme is null || Themes.All.ContainsKey(Theme) || Aging.KnobRun.Themes.ContainsKey(Theme)
             ? Theme is null || Theme == theme
-            : throw new InvalidOperationException($"KV_THEME: neither Themes nor ShellThemes has '{Theme}'.");
+            : throw new InvalidOperationException($"KV_THEME: there is no theme '{Theme}'.");
 
     /// <param name="usually">How many of them, unless the environment asks for other ones.</param>
     /// <param name="inLongRuns">How many with KV_LONG.</param>

@@ -3,12 +3,14 @@ using System.Runtime.Loader;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.Text;
+using OrleansKv.Simulation.Aging;
 
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>
 /// The replica and the simulation in an assembly of their own, with the edits of all mutants
-/// (<see cref="Switched"/>): it is compiled once, by Roslyn and by the runtime, not once for each mutant.
+/// (<see cref="Switched"/>): it is compiled once, by Roslyn and by the runtime, not once for each mutant. Seeds can
+/// also change its constants (<see cref="KnobRewriter"/>).
 /// </summary>
 /// <remarks>An instance has one switch: its mutants must run one after the other.</remarks>
 public sealed class MutantBuild
@@ -51,6 +53,15 @@ public sealed class MutantBuild
     /// <summary>Runs the same without the mutant's edits.</summary>
     public string? RunUnchanged(Mutant mutant, int seed) => Run(0, mutant, seed);
 
+    /// <summary>Runs a seed of the unchanged code with drawn knobs.</summary>
+    /// <returns>Null when every promise was kept.</returns>
+    public string? RunWithKnobs(int seed, string theme) =>
+        RunUnchanged(new("unchanged", 1) { Check = typeof(KnobRun).FullName!, Theme = theme }, seed);
+
+    /// <inheritdoc cref="KnobRun.Unreached"/>
+    public string[] UnreachedKnobs() => _assembly.GetType(typeof(KnobRun).FullName!)!
+        .GetMethod(nameof(KnobRun.Unreached))!.CreateDelegate<Func<string[]>>()();
+
     private string? Run(int number, Mutant mutant, int seed)
     {
         _switch.SetValue(null, number);
@@ -67,8 +78,9 @@ public sealed class MutantBuild
         var changed = All
             .SelectMany(m => Sources.With(m).Select(s => (File: s.Key, Number: Numbers[m.Name], Text: s.Value)))
             .ToLookup(m => m.File, m => (m.Number, m.Text));
-        var sources = Sources.All.Select(s =>
+        var switched = Sources.All.Select(s =>
             Parse(changed.Contains(s.Key) ? Switched.Text(s.Value, changed[s.Key]) : s.Value, s.Key));
+        var sources = KnobRewriter.Rewrite([.. switched]);
         CSharpGeneratorDriver
             .Create([LogMessages(), NativeFunctions(), Expressions(), Json(), Validators()], parseOptions: Parsing)
             .RunGeneratorsAndUpdateCompilation(Compilation(sources), out var whole, out _);

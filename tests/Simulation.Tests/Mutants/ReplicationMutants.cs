@@ -23,6 +23,7 @@ internal static class ReplicationMutants
         .. HistoryMutants.All,
         .. GrainMutants.All,
         .. WatchMutants.All,
+        .. AgingMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",

@@ -13,9 +13,10 @@ internal static class Sources
 
     /// <summary>
     /// The product's own checks would end many wrong readings at their first step. A control is to show that the
-    /// simulation notices the damage, so they are off here.
+    /// simulation notices the damage, so they are off while a control runs.
     /// </summary>
-    private static Edit NoInvariants => new(typeof(Invariant), "Check", "if (!holds) Fail(rule);", "");
+    private static Edit NoInvariants =>
+        new(typeof(Invariant), "Check", "!holds", $"!holds && {Switched.Class}.{Switched.Field} == 0");
 
     /// <returns>Null when all code that the mutant changes is there.</returns>
     public static string? ProblemOf(Mutant mutant)

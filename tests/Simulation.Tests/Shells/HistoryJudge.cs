@@ -94,13 +94,18 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
         HistoryCut.None => earlier + 1 == all,
         HistoryCut.Count => earlier == count,
         HistoryCut.Taken => IsTake(oldest),
+        HistoryCut.Age => MayHaveAged,
         HistoryCut.Purge => _mayBePurged,
         HistoryCut.NoPolicy => _sent.TryGetValue(oldest.Id, out var sent) ? sent.SentAt < _coveredAt : IsCoveredLate,
         _ => false,
     };
 
     private bool MayBeDropped(AppliedChange[] chosen, int at) =>
-        count < chosen.Length || IsCoveredLate || _mayBePurged || chosen.Skip(at + 1).Any(IsTake);
+        count < chosen.Length || IsCoveredLate || _mayBePurged || MayHaveAged || chosen.Skip(at + 1).Any(IsTake);
+
+    /// <summary>Whether the history of a deleted key can have become overdue, which takes a tiny knob.</summary>
+    private bool MayHaveAged => world.Now > Limits.DeletedHistoryAge.TotalMilliseconds
+        && world.Witness.Changes(key).Any(change => KindOf(change) != RevisionKind.Put);
 
     private bool IsCoveredLate => _sent.Values.Any(sent => sent.SentAt < _coveredAt);
 

@@ -12,7 +12,7 @@ internal static class ShareScenarios
         AGuestTakesOverWithItsSecondWrite, NodesThatStopTogetherKeepTheirKeys,
         AKeyWithAValueNeedsNoPrepareAfterARestart, AnOwnerBuildsOnAWriteThatItMissed, ALateAcceptIsRefusedByTheOwner,
         ARivalForOneKeyLeavesTheShareTerm, ASealRenewsTheShareTerm, AClaimOfABusyKeyBeginsWithTheIdentity,
-        ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit,
+        ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit, AProposerClaimsTheNextShareTerm,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -165,6 +165,22 @@ internal static class ShareScenarios
         }).ToArray();
         Expect((true, false), (ballots[^1].IsClaimed, ballots[0].Term == ballots[1].Term), "claims of a quiet key");
         Expect(ballots[^2].Next(), ballots[^1], "the ballot of a busy key");
+    }
+
+    /// <summary>
+    /// The owner's proposer stays in memory, while another node changes the key and the term is renewed.
+    /// </summary>
+    private static void AProposerClaimsTheNextShareTerm(TransactionScript s)
+    {
+        var key = KeysOf(s, s.A)[0];
+        s.Put(key, 1);
+        var rival = Change.Set(s.World.NewId(), Attempt.ValueOf(2));
+        s.Do(s.B, host => host.Operations.Quorum.ChangeAsync(key, rival, host.Cluster.Clock.Deadline));
+        s.Pass(20);
+        s.A.Host!.Cluster.Share = null;
+        s.Until("the term is renewed", () => s.A.Host.Cluster.Share is not null);
+        Expect((s.A.Id, true), Put(s, key, 3), "the next write");
+        Expect(3, s.Chosen(key).Revision, "its revision");
     }
 
     /// <summary>Rule R128. The release is stored without another request too.</summary>

@@ -140,6 +140,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>The changes are <see cref="ValueChanges"/>.</summary>
     public bool IsOnValues { get; init; }
 
+    /// <summary>Whether latencies, backlogs and prepares are judged while a fault lasts.</summary>
+    public bool DemandsProgress { get; init; }
+
     public static ShellPlan FromSeed(int seed)
     {
         var dice = new Dice(seed * 37 + 11);

@@ -28,6 +28,7 @@ internal static class ShellThemes
             ["replaced"] = Replaced,
             ["clocks"] = Clocks,
             ["repeats"] = Repeats,
+            ["repeats-and-erasing"] = RepeatsAndErasing,
             ["owners"] = Owners,
             ["owners-and-clocks"] = plan => Owners(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 },
             ["owners-and-clears"] = plan => Owners(plan) with { Clear = 0.04, Clients = 4 },
@@ -289,6 +290,25 @@ internal static class ShellThemes
         LosesDisk = false,
         GoesBackward = false,
         Timing = plan.Timing with { Grace = 60_000 },
+    };
+
+    /// <summary>
+    /// Retries on both sides of the grace period, of keys that rest long enough to be erased. Only with a tiny
+    /// <c>AgeSlack</c> does a node rely on the grace for them.
+    /// </summary>
+    private static ShellPlan RepeatsAndErasing(ShellPlan plan) => Repeats(plan) with
+    {
+        Keys = 24,
+        OperationsPerClient = 20,
+        ThinkTime = 300,
+        Patience = 10 + (4 * plan.Delay),
+        Delete = 0.5,
+        Building = 0,
+        Late = 0,
+        PauseEvery = 0,
+        CrashEvery = 0,
+        PartitionEvery = 4000,
+        Timing = plan.Timing with { Operation = 300, Round = 120, Grace = 1800 },
     };
 
     /// <summary>

@@ -16,6 +16,7 @@ internal sealed class ShellWorld : SimulatedWorld
         : base(plan.Seed, plan.Voters, plan.Keys, plan.HasSystemKey, trace)
     {
         Plan = plan;
+        Aging.KnobRun.DrawFor(plan);
         Loop = new(Dice);
         Witness = new(this);
         Network = new(this);
@@ -61,6 +62,9 @@ internal sealed class ShellWorld : SimulatedWorld
 
     /// <summary>For scenarios: the requests between nodes that fail.</summary>
     public Func<PeerRequest, bool>? Loses { get; set; }
+
+    /// <summary>For scenarios: the milliseconds for which the reply to a request between nodes is held back.</summary>
+    public Func<PeerRequest, long>? DelaysReply { get; set; }
 
     /// <summary>A node that is reachable, but whose status its peers do not get.</summary>
     public ShellNode? WithoutPongs { get; set; }

@@ -180,6 +180,11 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             reply(new PeerReply.Unreachable("It is lost."));
             return;
         }
+        if (world.DelaysReply?.Invoke(request) is > 0 and var delay)
+        {
+            self.Answer(request, answer => process.Schedule(delay, () => reply(answer)));
+            return;
+        }
         var key = ((request as PeerRequest.Protocol)?.Request as Request.OfKey)?.Key;
         if (request is PeerRequest.Protocol asked) world.Note(key, $"{node.Id} is asked: {asked.Request}");
         self.Answer(request, answer =>

@@ -15,6 +15,7 @@ internal sealed class Witness(ShellWorld world)
     private readonly HashSet<(Key, OperationId)> _expired = [];
     private readonly Dictionary<OperationId, long> _livesUntil = [];
     private readonly Dictionary<OperationId, int> _requests = [];
+    private readonly Aging.ErasureWitness _erasures = new(world, world.Plan.Timing.Grace);
     private readonly List<Action> _atTheEnd = [];
     private readonly Dictionary<ClusterConfiguration, HashSet<NodeId>> _formed = [];
     private readonly Dictionary<long, ClusterConfiguration> _later = [];
@@ -24,6 +25,12 @@ internal sealed class Witness(ShellWorld world)
 
     /// <summary>How often a key began under a share term.</summary>
     public int Claims { get; private set; }
+
+    /// <summary>Every prepare of a single key that has reached a peer, and when it first did.</summary>
+    public Dictionary<(Key Key, Ballot Term), long> Prepares { get; } = [];
+
+    /// <inheritdoc cref="ChosenKey.Latest"/>
+    public Entry? Latest(Key key) => _chosen.Latest(key);
 
     public void Retried(Change change) => _chosen.Retried(change);
 
@@ -153,6 +160,7 @@ internal sealed class Witness(ShellWorld world)
         if (after.Row is { Entry: { } entry } row && row.Accepted != before.Row?.Accepted)
             See(key, row.Accepted, entry);
         _chosen.Stored(node, key, before, after, voting.ToQuorum());
+        _erasures.Stored(node, disk, key, after.State.Epoch, before.Row, after.Row);
     });
 
     /// <summary>What is answered to a peer must be on disk.</summary>
@@ -170,6 +178,7 @@ internal sealed class Witness(ShellWorld world)
             _ => true,
         };
         if (!isTrue) throw new Violation(key, $"{node.Id} answered {request} before its sync");
+        if (request is Request.Prepare prepare) Prepares.TryAdd((prepare.Key, prepare.Ballot), world.Now);
         if ((request, reply) is (Request.Accept accept, Reply.Acceptance) && !IsSuccessor(accept.Key))
             Accepted(node.Id, accept, _later.GetValueOrDefault(asked.ConfigurationEpoch)?.ToQuorum());
     });
