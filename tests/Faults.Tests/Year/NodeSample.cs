@@ -6,9 +6,9 @@ namespace OrleansKv.Faults.Year;
 /// <param name="ProcessorSeconds">Since the process started, as are the prepares.</param>
 internal sealed record NodeSample(
     double Keys, double Tombstones, double MemoryMiB, double FolderMiB, double ProcessorSeconds, double Prepares,
-    bool IsFull)
+    double ErasingBacklog, bool IsFull)
 {
-    public const string Heading = "keys,tombstones,memory MiB,folder MiB,processor s,prepares";
+    public const string Heading = "keys,tombstones,memory MiB,folder MiB,processor s,prepares,erasing backlog";
 
     /// <summary>The name of the file that fills a node's quota. It does not count as a part of the folder.</summary>
     public const string Filler = "filler";
@@ -30,6 +30,7 @@ internal sealed record NodeSample(
             FolderMiB: files.Where(file => file.Exists && file.Name != Filler).Sum(file => file.Length) / MiB,
             ProcessorSeconds: Sum("dotnet_process_cpu_time")!.Value,
             Prepares: Sum("orleanskv_rounds", label: "prepare") ?? 0,
+            ErasingBacklog: Sum("orleanskv_erasing_backlog")!.Value,
             IsFull: Sum("orleanskv_disk_full") == 1);
 
         double? Sum(string name, string label = "")
@@ -43,5 +44,5 @@ internal sealed record NodeSample(
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Keys},{Tombstones},{MemoryMiB:0},{FolderMiB:0.0},{ProcessorSeconds:0.0},{Prepares}");
+        $"{Keys},{Tombstones},{MemoryMiB:0},{FolderMiB:0.0},{ProcessorSeconds:0.0},{Prepares},{ErasingBacklog}");
 }
