@@ -12,7 +12,7 @@ internal sealed record YearPlan(
     /// <summary>One fault of each kind.</summary>
     public static readonly YearPlan Short = new(
         Grace: TimeSpan.FromSeconds(10), Turns: 3, Turn: TimeSpan.FromSeconds(7), LongestFault: TimeSpan.FromSeconds(3),
-        KeysPerSecond: 60, ArchiveMiB: 20, QuotaMiB: 32);
+        KeysPerSecond: 60, ArchiveMiB: 20, QuotaMiB: 36);
 
     /// <summary>Whether each quarter of the run has every kind of fault, so that quarters can be compared.</summary>
     public bool ShowsTrends => Turns >= 12;

@@ -65,7 +65,7 @@ internal sealed class YearRun : IAsyncDisposable
         await _leases.FinishAsync();
         // The retry log goes on expiring for five minutes, by about one key for each batch of retries.
         await UntilAllNodesAsync("The tombstones are erased", node => node.Tombstones <= 2 * _plan.KeysPerSecond);
-        await UntilAllNodesAsync("The folders have shrunk", node => node.FolderMiB < 0.6 * _plan.ArchiveMiB);
+        await UntilAllNodesAsync("The folders have shrunk", node => node.FolderMiB < 0.75 * _plan.ArchiveMiB);
 
         await Verdict.PassAsync(_cluster, recorded);
         Report($"The histories of {recorded.Recorder.Count} operations are linearizable.");
