@@ -18,9 +18,10 @@ internal sealed class Churn(IKeyValueClient store, YearPlan plan, Callers caller
     private readonly Queue<string[]> _orders = new();
 
     /// <summary>Keys whose put had an unknown outcome, and may therefore appear at any time.</summary>
-    private readonly ConcurrentBag<string> _doubtful = [];
+    private readonly ConcurrentQueue<string> _doubtful = [];
     private readonly List<string> _archive = [];
     private long _created;
+    private int _doubtfulDeleted;
 
     public long Created => Interlocked.Read(ref _created);
 
@@ -44,6 +45,11 @@ internal sealed class Churn(IKeyValueClient store, YearPlan plan, Callers caller
         {
             _orders.Enqueue(await CreateAsync(NewKeys("orders/", plan.KeysPerSecond)));
             if (_orders.Count > OpenBatches) await DeleteAsync(_orders.Dequeue());
+
+            // An overloaded machine leaves many doubtful keys, which would look like growth if they stayed.
+            var doubtful = _doubtful.Skip(_doubtfulDeleted).Take(plan.KeysPerSecond).ToArray();
+            await DeleteAsync(doubtful, mustExist: false);
+            _doubtfulDeleted += doubtful.Length;
         });
     }
 
@@ -72,7 +78,7 @@ internal sealed class Churn(IKeyValueClient store, YearPlan plan, Callers caller
         var results = await ChangeAsync(keys, key => new BatchOperation.Set(key, valueOf(key), options));
         foreach (var (key, result) in results)
         {
-            if (result is WriteResult.Unknown) _doubtful.Add(key);
+            if (result is WriteResult.Unknown) _doubtful.Enqueue(key);
             else if (result is not (WriteResult.Committed or WriteResult.NotApplied))
                 callers.Check(false, $"a put of {key} ended as {result}");
         }

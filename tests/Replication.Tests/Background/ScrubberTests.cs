@@ -95,7 +95,7 @@ public sealed class ScrubberTests : IAsyncDisposable
     public async Task A_pass_ends_early_while_its_files_keep_a_full_disk_full()
     {
         _store.PutAll(Samples.Keys(Rows), 2, new string('y', 1000));
-        _store.Put(Samples.Key(0), Samples.Accepted(3, Noise.Json(900_000))); // dwarfs the files that a start adds
+        _store.Put(Samples.Key(0), Samples.Accepted(3, Noise.Json(750_000))); // dwarfs the files that a start adds
         _store.Dispose();
         _store = Open(); // which deletes the logs
         var quota = _store.DiskBytes * 9 / 10;
