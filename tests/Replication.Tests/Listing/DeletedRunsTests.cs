@@ -42,6 +42,27 @@ public sealed class DeletedRunsTests
         static Key[] Rows(string prefix) => [.. Enumerable.Range(0, 8).Select(i => Key.From($"{prefix}{i}"))];
     }
 
+    /// <summary>
+    /// A scan at the head of a queue passes each run, so their number must not grow with the erased jobs.
+    /// </summary>
+    [Fact]
+    public void Runs_whose_rows_are_erased_become_one()
+    {
+        var runs = new DeletedRuns();
+        var erasing = new StoreBatch();
+        for (var page = 1; page < 9; page++)
+        {
+            var rows = Enumerable.Range(0, DeletedRuns.LongestRun).Select(i => Key.From($"{page}/{i}")).ToList();
+            runs.BeginProof();
+            runs.EndProof(new($"{page}", $"{page + 1}"), rows, [], hasHistories: true);
+            rows.ForEach(key => erasing.Rows[key] = null);
+        }
+        // A scan that needs histories gets one such run at a time.
+        Assert.Equal("2", runs.FirstGap(new("1", null), descending: false).To);
+        runs.Committed(erasing);
+        Assert.Equal("9", runs.FirstGap(new("1", null), descending: false).To);
+    }
+
     /// <summary>A run may forget what it covers, but it never covers a key with a value.</summary>
     [Theory]
     [InlineData(1)]
