@@ -43,7 +43,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         _voters = new(options, Replica, log, fatal, time, noVote);
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
-            (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log));
+            (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log)
+            {
+                ClockMeasured = () => Cluster?.Steps.Observe(),
+            });
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
         Cluster = new(

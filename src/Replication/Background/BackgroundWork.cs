@@ -37,6 +37,7 @@ internal sealed class BackgroundWork
         (_replica, _voters, _cluster) = (replica, voters, cluster);
         (_watches, _commits, _stop) = (watches, commits, stop);
         Clocks = new(cluster.Self, cluster.StoreTime, log);
+        cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
         _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
@@ -136,6 +137,7 @@ internal sealed class BackgroundWork
     {
         for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
         {
+            _cluster.Steps.Observe(); // a single node gets no pongs
             MeasureStore();
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();

@@ -43,6 +43,10 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
         else Log.ClockRight(log, self);
     }
 
+    /// <param name="milliseconds">By how much the time of the store was set; negative for a step back.</param>
+    public void ReportStep(long milliseconds) =>
+        Log.TimeStepped(log, self, Seconds(milliseconds), milliseconds > 0 ? "forward" : "back");
+
     /// <summary>After a start, or after the clock of this node was set, until the next pings.</summary>
     private bool IsMeasuring => time.Voters.Any(voter => voter.IsReachable && voter.Clock is { IsKnown: false });
 

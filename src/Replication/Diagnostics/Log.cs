@@ -102,6 +102,10 @@ internal static partial class Log
     [LoggerMessage(38, LogLevel.Information, "The clock of {Node} agrees with the other nodes again")]
     public static partial void ClockRight(ILogger log, NodeId node);
 
+    [LoggerMessage(49, LogLevel.Warning,
+        "{Node} saw the time of the store step {Seconds} s {Direction}: keys expire by the new time")]
+    public static partial void TimeStepped(ILogger log, NodeId node, string seconds, string direction);
+
     [LoggerMessage(39, LogLevel.Information,
         "{Node} has compared all replicas: {Keys} keys in {Seconds:f0} s, no differences")]
     public static partial void Verified(ILogger log, NodeId node, long keys, double seconds);

@@ -56,7 +56,7 @@ public sealed class NodeStore : INodeStore
         {
             if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
-            change = _cluster.RetryLog.WithSentAfter(change);
+            if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
             return result = await _parts.Dispatches.RunAsync(key, change, end).WaitAsync(cancellationToken);
         }
         finally
@@ -69,7 +69,7 @@ public sealed class NodeStore : INodeStore
     public async ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
     {
         if (_gate.WriteRefusal is not null) return;
-        Change[] dated = [.. changes.Select(_cluster.RetryLog.WithSentAfter)];
+        var dated = await _cluster.DateRetriesAsync(changes, _cluster.Clock.Deadline);
         await _parts.Dispatches.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
     }
 

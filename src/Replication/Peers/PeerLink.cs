@@ -52,6 +52,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public PeerConnection Connection { get; }
 
+    /// <summary>Called after each pong has updated <see cref="Clock"/>.</summary>
+    public Action? ClockMeasured { get; init; }
+
     /// <summary>A stream is open, whether or not the peer answers on it.</summary>
     public bool IsConnected => _stream is not null;
 
@@ -225,6 +228,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
             _reports.Answer(status, news);
             if (status.HasVote) _policies = new(status.StoredPolicies) { Used = status.UsedPolicies, Ping = ping };
             _clock.Measure(sent, status.UnixTime);
+            ClockMeasured?.Invoke();
         }
     }
 

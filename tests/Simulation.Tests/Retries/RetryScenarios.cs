@@ -28,7 +28,7 @@ internal static class RetryScenarios
         ASharedKeyStaysAtItsOwner, ANodeReadsTheSegmentsThatItMissed, ManyRetriesShareSmallWrites,
         TheNotesOfLevel4AreKept, AKeptIdIsFoundWhateverItsAge, AnIdIsFoundAsSoonAsItIsDropped,
         APauseCountsInTheAgeOfARetry,
-    }.ToDictionary(scenario => scenario.Method.Name);
+    }.Concat(ClockStepScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     private static RetriedCall[] Calls => [Increment("i"), Transfer("t"), Push("p"), Take("k")];
 
@@ -45,10 +45,10 @@ internal static class RetryScenarios
         },
         All[name]);
 
-    private static string Send(this TransactionScript s, ShellNode node, RetriedCall call, long age = 0) =>
+    public static string Send(this TransactionScript s, ShellNode node, RetriedCall call, long age = 0) =>
         s.Do(node, host => call.SendAsync(host, age));
 
-    private static string Succeed(this TransactionScript s, ShellNode node, RetriedCall call, long age = 0) =>
+    public static string Succeed(this TransactionScript s, ShellNode node, RetriedCall call, long age = 0) =>
         s.Send(node, call, age) is var answer && IsDone(answer)
             ? answer
             : throw new Violation(null, $"{call.Name} ends as {answer}");

@@ -22,4 +22,17 @@ internal static class ClockWait
             await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);
         }
     }
+
+    /// <summary>
+    /// Dates retries that have just arrived (rule R60), once the time of the store is known. Without the wait, every
+    /// retry would count as very old for a moment after this node's own clock was set.
+    /// </summary>
+    public static async ValueTask<Change[]> DateRetriesAsync(
+        this ClusterContext cluster, IEnumerable<Change> changes, Deadline deadline)
+    {
+        var arrived = cluster.Clock.Now;
+        await cluster.WaitForClocksAsync(deadline);
+        var waited = TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived);
+        return [.. changes.Select(change => cluster.RetryLog.WithSentAfter(change.After(waited)))];
+    }
 }

@@ -19,9 +19,10 @@ public sealed record ClusterContext
         DroppedIds = droppedIds;
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
+        Steps = new(StoreTime);
         Refusals = new(Self, node, Replicas);
         Policies = new(Replicas, time);
-        RetryLog = new(terms, Clock, StoreTime, Pauses, timing);
+        RetryLog = new(terms, Clock, StoreTime, Steps, Pauses, timing);
     }
 
     public NodeId Self { get; }
@@ -64,6 +65,8 @@ public sealed record ClusterContext
     public WaitingOperations Waiting { get; } = new();
 
     public RoundCounts Rounds { get; } = new();
+
+    internal ClockSteps Steps { get; }
 
     internal PolicyCopy Policies { get; }
 

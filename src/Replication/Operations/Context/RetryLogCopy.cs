@@ -8,7 +8,8 @@ namespace OrleansKv.Replication.Operations;
 /// looks at the copy.
 /// </summary>
 internal sealed class RetryLogCopy(
-    ITermSource terms, OperationClock clock, StoreTime storeTime, PauseDetector pauses, ReplicationTiming timing)
+    ITermSource terms, OperationClock clock, StoreTime storeTime, ClockSteps steps, PauseDetector pauses,
+    ReplicationTiming timing)
 {
     /// <summary>
     /// In milliseconds: the longest time that a request may take from its client to this node, and a second by which
@@ -86,7 +87,9 @@ internal sealed class RetryLogCopy(
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
         var now = storeTime.Median.Earliest;
         var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
-        var sentAfter = MayOutliveTombstone(age) ? 0 : Math.Max(now - age, received - ClockSlack);
+        // After a step forward, the first attempt would be dated later than the time with which it was recorded (R148).
+        var isUndatable = MayOutliveTombstone(age) || steps.HasSteppedWithin(age);
+        var sentAfter = isUndatable ? 0 : Math.Max(now - age, received - ClockSlack);
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
@@ -96,10 +99,21 @@ internal sealed class RetryLogCopy(
         var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
         if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))
             noted = Change.SentLongAgo;
+        if (MayBeDatedBeforeAStep(own, noted)) noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
         return isEarlier
             ? change with { Log = log.Version, FirstSentAfter = noted, AbsentUpTo = 0 }
             : change with { Log = log.Version };
+    }
+
+    /// <summary>
+    /// Whether the time may have stepped since a retry was dated. After a step back, another attempt is recorded with
+    /// a time before that date, and would seem to be ruled out (rule R148). A date from a note is as old as the note.
+    /// </summary>
+    private bool MayBeDatedBeforeAStep(UnixTime own, UnixTime noted)
+    {
+        if (own.IsNone) return !noted.IsNone && steps.HasSteppedWithin(2 * RetryNote.Window);
+        return steps.HasSteppedWithin(timing.Operation + AgeSlack);
     }
 
     /// <summary>
