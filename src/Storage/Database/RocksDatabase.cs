@@ -118,6 +118,10 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Bytes of the files that hold the registers, superseded records included.</summary>
     public long RegisterBytes => Number("rocksdb.live-blob-file-size") + Number("rocksdb.live-sst-files-size");
 
+    /// <summary>Bytes of the tables and blob files of all families, without those still being written.</summary>
+    public long DataBytes => RegisterBytes
+        + Number("rocksdb.live-sst-files-size", Changes) + Number("rocksdb.live-sst-files-size", Meta);
+
     /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
@@ -238,20 +242,31 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>The files of the keys of the registers.</summary>
-    private HashSet<string> TableNames()
+    public List<Table> RegisterTables()
     {
         var files = rocksdb_livefiles(_database);
         try
         {
             return [.. Enumerable.Range(0, rocksdb_livefiles_count(files))
                 .Where(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_column_family_name(files, i)) == FamilyNames[0])
-                .Select(i => Marshal.PtrToStringUTF8(rocksdb_livefiles_name(files, i))!)];
+                .Select(TableAt)];
         }
         finally
         {
             rocksdb_livefiles_destroy(files);
         }
+
+        Table TableAt(int index)
+        {
+            var name = Marshal.PtrToStringUTF8(rocksdb_livefiles_name(files, index))!;
+            var key = rocksdb_livefiles_smallestkey(files, index, out var length);
+            var firstKey = new byte[length];
+            Marshal.Copy(key, firstKey, 0, firstKey.Length);
+            return new(name, firstKey, (long)rocksdb_livefiles_entries(files, index));
+        }
     }
+
+    private HashSet<string> TableNames() => [.. RegisterTables().Select(table => table.Name)];
 
     /// <summary>The files of large records, the oldest first.</summary>
     private List<FileInfo> BlobFiles() =>
@@ -262,11 +277,12 @@ internal sealed class RocksDatabase : IDisposable
         files.TakeWhile(file => (spare -= file.Length) >= 0).Count();
 
     /// <returns>0 once the database is closed.</returns>
-    private long Number(string property)
+    private long Number(string property, Family? family = null)
     {
+        family ??= Registers;
         var number = 0UL;
         Interlocked.Increment(ref _uses);
-        if (!_isClosed) _ = rocksdb_property_int_cf(_database, Registers.Handle, property, out number);
+        if (!_isClosed) _ = rocksdb_property_int_cf(_database, family.Handle, property, out number);
         Interlocked.Decrement(ref _uses);
         return (long)number;
     }
@@ -296,6 +312,9 @@ internal sealed class RocksDatabase : IDisposable
     {
         if (error != 0) throw StoreErrors.Rocks(_folder, RocksException.Take(error), _isOpen);
     }
+
+    /// <summary>One sorted file. Its rows include superseded and erased ones.</summary>
+    internal sealed record Table(string Name, byte[] FirstKey, long Rows);
 
     /// <summary>A use of the database, which must not be closed meanwhile.</summary>
     internal readonly ref struct Usage(RocksDatabase database)

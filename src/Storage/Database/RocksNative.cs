@@ -66,6 +66,12 @@ internal static partial class RocksNative
     public static partial nint rocksdb_livefiles_column_family_name(nint files, int index);
 
     [LibraryImport(Library)]
+    public static partial ulong rocksdb_livefiles_entries(nint files, int index);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_smallestkey(nint files, int index, out nuint length);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_livefiles_destroy(nint files);
 
     [LibraryImport(Library)]
@@ -333,6 +339,9 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_max_log_file_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_manifest_file_size(nint options, nuint value);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_sst_file_manager(nint options, nint manager);

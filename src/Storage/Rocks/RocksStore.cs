@@ -49,7 +49,7 @@ public sealed class RocksStore : IAcceptorStore
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);
         _reserve = new(options, Measure, ballast);
-        _reclaimer = new(_database, _reserve, options.Time);
+        _reclaimer = new(_database, _reserve, options);
     }
 
     public StoreIdentity Identity { get; }
@@ -76,6 +76,9 @@ public sealed class RocksStore : IAcceptorStore
 
     public long? ApplicationKeys => _keys.Totals?.OfApplications;
 
+    /// <summary>About how many rows have no value: mostly deleted keys. Null until the rows are counted.</summary>
+    public long? Tombstones => _keys.Valueless(Count);
+
     public Floor? Highest => Count >= Sweep.MinRows ? _keys.Totals?.Highest : null;
 
     public Floor? HighestOfAll => _keys.Totals?.HighestOfAll;
@@ -90,7 +93,7 @@ public sealed class RocksStore : IAcceptorStore
     public bool IsMostlySorted => _database.IsMostlySorted;
 
     /// <summary>The free space and the size of the disk, measured at each call.</summary>
-    public DiskUse Use => _folder.MeasureUse(withStore: false);
+    public DiskUse Use => _folder.MeasureUse();
 
     /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
     public Action<TimeSpan>? Synced { get; set; }
@@ -285,7 +288,22 @@ public sealed class RocksStore : IAcceptorStore
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _leftAtScrub = _reserve.Left;
-        return new(_folder.Path, _database, _options, _damage.Recorded);
+        return new(_folder.Path, _database, _options, Identity.Boot, _damage.Recorded);
+    }
+
+    /// <summary>Finds where a slow pass over all keys should begin: elsewhere after each start of the node.</summary>
+    /// <returns>Null: at the first key.</returns>
+    /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
+    public string? FindStartOfPass()
+    {
+        try
+        {
+            return PassStart.KeyFor(_database, Identity.Boot) is [_, ..] key ? _walks.DecodeKey(key).Text : null;
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
     }
 
     /// <summary>Waits for the reads in progress. Everything committed is already on disk.</summary>
@@ -377,8 +395,13 @@ public sealed class RocksStore : IAcceptorStore
     private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
         _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
 
-    private DiskUse Measure() =>
-        _database.LimitCompactions(_folder.MeasureUse(withStore: _options.QuotaBytes is not null));
+    private DiskUse Measure()
+    {
+        var disk = _database.LimitCompactions(_folder.MeasureUse());
+        if (_options.QuotaBytes is null) return disk;
+        // The output of a compaction counts once it replaces the input. Otherwise making room would use up the quota.
+        return disk with { StoreBytes = _database.DataBytes + _folder.OverheadBytes };
+    }
 
     /// <summary>Reads a row for the one thread that commits.</summary>
     private StoredRow? RowForWriter(Key key) =>
