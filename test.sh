@@ -7,7 +7,7 @@ CDPATH='' cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 usage='./test.sh [options]     without options, the first tier: it needs only the .NET SDK
   --tier 1|2            only this tier; the second has the slow tests, and those that need root or other programs
   --long [PART]         all three tiers, with more seeds, rounds and cases; or one part of that:
-                        protocol hosts owners voters new-keys transactions backups (these are simulated),
+                        protocol hosts owners voters new-keys transactions backups aging (these are simulated),
                         processes upgrades packages orleans faults units year (an hour, or KV_YEAR minutes)
   --filter NAME         the first two tiers of one project, for example Core.Tests or core
   --in-turn             one project at a time
@@ -53,8 +53,8 @@ projects=$(grep -oE '[A-Za-z]+\.Tests' "$target" | uniq) # the slowest come firs
 [[ -z $part || -z $project$tier ]] || fail 'A part of --long selects the tests itself: leave out the other options.'
 case $part in
   '') ;;
-  protocol) project=Simulation filter+='&FullyQualifiedName!~ThemeTests' ;;
-  hosts | owners | voters | new-keys | transactions | backups) project=Simulation filter="Part=$part" ;;
+  protocol) project=Simulation filter+='&FullyQualifiedName!~ThemeTests&Part!=aging' ;;
+  hosts | owners | voters | new-keys | transactions | backups | aging) project=Simulation filter="Part=$part" ;;
   processes) project=Process filter+='&Part!=upgrades&Part!=packages' ;;
   upgrades | packages) projects=Process.Tests filter="Part=$part" ;; # they pack what the whole solution builds
   orleans) project=$part ;;

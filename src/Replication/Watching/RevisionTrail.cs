@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Watching;
 internal sealed class RevisionTrail
 {
     /// <summary>Keys in each of two generations, of about 40 bytes each: the older one is dropped as a whole.</summary>
-    private const int Generation = 4096;
+    internal const int Generation = 4096;
 
     /// <summary>The revision that was delivered last, by the hash of its key.</summary>
     private Dictionary<ulong, long> _recent = [];

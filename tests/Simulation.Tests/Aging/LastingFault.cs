@@ -15,7 +15,7 @@ internal sealed record LastingFault(Action<ShellWorld, ShellNode> Begin)
         ["stays-dead"] = new((_, node) => node.Crash()),
         ["stays-full"] = new((_, node) => node.Disk.Content.Room = DiskRoom.Full) { AllowsErasing = true },
         ["stays-slow"] = new((_, node) => node.Disk.HangsFor = 300) { AllowsErasing = true },
-        ["stays-hung"] = new((_, node) => node.Disk.HangsFor = 10_000),
+        ["stays-hung"] = new((_, node) => node.Disk.HangsFor = LastingFaultRun.FaultDuration),
         ["stays-behind"] = new(FallBehind),
         ["stays-busy"] = new(SlowDownAll) { AllowsErasing = true },
     };

@@ -9,6 +9,9 @@ namespace OrleansKv.Simulation.Aging;
 /// </summary>
 internal sealed class LastingFaultRun
 {
+    /// <summary>How long the fault lasts.</summary>
+    public const int FaultDuration = SettleTime + FaultTime;
+
     private const int Grace = 6000;
 
     /// <summary>
@@ -67,7 +70,7 @@ internal sealed class LastingFaultRun
 
     private void Run()
     {
-        _load.Start(until: _world.Now + TroubleTime + (2 * SettleTime) + FaultTime + ReturnTime);
+        _load.Start(until: _world.Now + TroubleTime + SettleTime + FaultDuration + ReturnTime);
         MakeTrouble();
         _fault.Begin(_world, _victim);
         _script.Pass(SettleTime);

@@ -49,6 +49,10 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     /// <summary>A watch that began before the first change must have received each one, or a gap for it.</summary>
     public void Watched(List<WatchEvent> events) => _checks.Add(chosen =>
     {
+        // A watch that has forgotten a key may repeat its revisions, and the client drops those (rule R139).
+        var remembered = Replication.Watching.RevisionTrail.Generation;
+        if (remembered < world.Keys.Count)
+            events = [.. events.Where((one, i) => events.Take(i).All(earlier => earlier.Revision < one.Revision))];
         var next = 0;
         foreach (var (i, one) in events.Index())
         {
