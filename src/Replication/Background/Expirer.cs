@@ -216,7 +216,7 @@ internal sealed class Expirer
         var at = row.ExpiresAt == ChangedKey.MustBeRead
             ? NeedsActionAt(row.Key, _replica.ReadLocal(row.Key), now)
             : row.ExpiresAt;
-        if (at != 0) _expiries.Set(row.Key, at > now ? at : _turns.TurnOf(row.Key, at));
+        if (at != 0) _expiries.Set(row.Key, at > now ? at : _turns.TurnOf(row.Key, at, now));
     }
 
     /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
@@ -226,7 +226,7 @@ internal sealed class Expirer
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
         var at = NeedsActionAt(key, entry, now);
         if (at == 0) return null;
-        var turn = _turns.TurnOf(key, at);
+        var turn = _turns.TurnOf(key, at, now);
         if (turn <= now) return entry;
         // Not through the announcements, where this time could replace that of a later commit.
         _expiries.Set(key, turn);
@@ -262,6 +262,7 @@ internal sealed class Expirer
     /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
+        _turns.NoteLateness(key, Now - overdue.ExpiresAt);
         // A replica that is behind holds many values that were renewed or deleted since. A read finds that out without
         // the prepare and the write of a failed delete. The replicas that have the later entry take care of it.
         if (IsBehind() && (await _store.TryReadEntryAsync(key))?.Entry?.Revision > overdue.Revision)
@@ -270,6 +271,7 @@ internal sealed class Expirer
             _walk.CountExpired();
         else
             Requeue(key, Now + RetryAfter);
+        _turns.NoteLateness(key, Now - overdue.ExpiresAt);
     }
 
     /// <summary>The key is looked at again, since the trim may have failed, or followed newer policies.</summary>

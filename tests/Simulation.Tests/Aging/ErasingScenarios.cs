@@ -6,7 +6,7 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Aging;
 
-/// <summary>Erasing beside catch-up and retries (rules R28, R60 and R147).</summary>
+/// <summary>Erasing and expiry beside each other, catch-up and retries (rules R28, R60 and R147).</summary>
 internal static class ErasingScenarios
 {
     /// <summary>Milliseconds between the peers' answers about a copy and its arrival: time to erase its key.</summary>
@@ -16,7 +16,8 @@ internal static class ErasingScenarios
     {
         AChosenCopyIsStoredBelowTheFloor, ACopyOfAMinorityIsRepaired, ACopyArrivesAfterADelete,
         ACopyArrivesAfterAnErasure, ACopyArrivesAfterManyErasures, AVoterHasMissedAValueAndItsDelete,
-        APromiseWithAnOldValueIsInFlight, ARetryWaitsWhileItsKeyIsErased,
+        APromiseWithAnOldValueIsInFlight, ARetryWaitsWhileItsKeyIsErased, AnotherEraserIsHalfDone,
+        AllNodesAreLateWithExpiries,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <summary>Above the ballot of the value that C misses, and below that of its delete.</summary>
@@ -25,9 +26,13 @@ internal static class ErasingScenarios
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name)
     {
-        var timing = name is nameof(ARetryWaitsWhileItsKeyIsErased)
-            ? TransactionScript.Plan.Timing with { Grace = 8000, Operation = 15_000 }
-            : TransactionScript.Plan.Timing with { Grace = 500 };
+        var usual = TransactionScript.Plan.Timing;
+        var timing = name switch
+        {
+            nameof(ARetryWaitsWhileItsKeyIsErased) => usual with { Grace = 8000, Operation = 15_000 },
+            nameof(AllNodesAreLateWithExpiries) => usual with { Suspicion = 6000, IdlePing = usual.Ping },
+            _ => usual with { Grace = 500 },
+        };
         return Play(TransactionScript.Plan with { Seed = seed, Timing = timing }, All[name]);
     }
 
@@ -116,6 +121,39 @@ internal static class ErasingScenarios
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(s.X)?.Entry is null));
         s.World.Loses = null;
         Expect(true, retry() is WriteResult.Unknown { IsForgotten: true }, "the retry is forgotten");
+    }
+
+    /// <summary>The responsible node finds the row gone at one voter, and must not write the tombstone again.</summary>
+    private static void AnotherEraserIsHalfDone(TransactionScript s)
+    {
+        var other = s.World.Nodes.First(node => node != s.World.OwnerOf(s.X));
+        s.Put(s.X, 1);
+        s.Put(s.X, null);
+        s.Pass(s.World.Plan.Timing.Grace + 100);
+        var erase = new Request.Erase(s.X, 1, other.Disk.Content.Read(s.X)!.Accepted);
+        s.RaiseFloor(other);
+        s.Deliver(erase, other);
+
+        var hasCompared = false;
+        s.World.DelaysReply = request => (hasCompared |= request is PeerRequest.Ballots) ? 1 : 0;
+        s.Until("the responsible node compares the voters", () => hasCompared);
+        s.Pass(100);
+        s.Deliver(erase);
+        Expect(0, s.World.Nodes.Count(node => node.Disk.Content.Read(s.X) is not null), "the voters with a row");
+    }
+
+    /// <summary>
+    /// Every node's turn has come for every key, as after a stall. Each key is still left to its owner.
+    /// </summary>
+    private static void AllNodesAreLateWithExpiries(TransactionScript s)
+    {
+        var keys = Enumerable.Range(0, 100).Select(i => Key.From($"session{i}")).ToList();
+        foreach (var key in keys) s.Put(key, 1, ttl: 1000);
+        var prepares = s.World.Witness.Prepares.Count;
+        foreach (var node in s.World.Nodes) node.Process!.Pause(4800);
+        s.Until("all have expired", () => keys.TrueForAll(key => s.World.Witness.Latest(key)!.IsTombstone));
+        prepares = s.World.Witness.Prepares.Count - prepares;
+        Expect(true, prepares < keys.Count / 5, $"{prepares} prepares are few");
     }
 
     private static Request.Accept Value(this TransactionScript s) =>

@@ -18,14 +18,6 @@ internal static class AgingMutants
             new(typeof(Eraser), "NextPage", "page.Add(aged)", "page.Add(aged with { Accepted = row.Accepted })")),
         Lasting("erasing takes 16 rows for each sync of the slowest disk", "stays-slow",
             new Edit(typeof(Eraser), "NextPage", "examined < MaxExamined", "examined < 16")),
-        Lasting("after an outage, all voters erase the same rows and repair what they miss", "stays-dead",
-            new(typeof(Eraser), "StepAsync", "Sample(_own.Position)", "Sample(_stored.Aged)"),
-            new(typeof(Eraser), "AreVotersReadyAsync", "_awaited = store.LastChange;", ""),
-            new(typeof(Eraser), "EraseAsync", "Postpone(await tombstones.EraseAsync(page) ?? page)",
-                """
-                await Task.WhenAll((await tombstones.EraseAsync(page) ?? page)
-                    .Select(row => tombstones.SpreadAsync(row.Key, Erasable(row))))
-                """)),
         Lasting("catch-up repairs every key that is below its floor", "stays-full",
             new Edit(typeof(ChosenCopies), "ProveAsync", "low.Count == 0", "low.Count >= 0")),
         Lasting("a share term that erasing has voided is renewed only at the next ticks", "stays-healthy",
@@ -66,6 +58,14 @@ internal static class AgingMutants
         Scripted("an absent row counts as holding the tombstone", "AVoterHasMissedAValueAndItsDelete",
             new(typeof(TombstoneEraser), "EraseAsync", "ballot == row.Accepted",
                 "ballot == row.Accepted || ballot.IsNone")),
+        Scripted("an eraser takes the work of another for a difference", "AnotherEraserIsHalfDone",
+            new(typeof(Eraser), "EraseAsync", "Postpone(await tombstones.EraseAsync(page) ?? page)",
+                """
+                await Task.WhenAll((await tombstones.EraseAsync(page) ?? page)
+                    .Select(row => tombstones.SpreadAsync(row.Key, Erasable(row))))
+                """)),
+        Scripted("nodes that are late with their own expiries take over those of others", "AllNodesAreLateWithExpiries",
+            new(typeof(ExpiryTurns), "TurnOf", "Math.Max(dueAt, lateAt)", "dueAt")),
         Scripted("a retry that is young enough on arrival stays so", "ARetryWaitsWhileItsKeyIsErased",
             new(typeof(RetryLogCopy), "MayOutliveTombstone", "+ timing.Operation", "")),
         new("a proposer that claims its key again builds on the entry of its old term", 1,

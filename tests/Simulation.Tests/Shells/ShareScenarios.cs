@@ -96,11 +96,12 @@ internal static class ShareScenarios
     }
 
     /// <summary>
-    /// The write is chosen just before the peers promise, and catch-up leaves such changes for later.
+    /// The write is chosen just before the peers promise, and catch-up is slow to fetch it.
     /// </summary>
     private static void AnOwnerBuildsOnAWriteThatItMissed(TransactionScript s)
     {
         var (key, owner) = (KeysOf(s, s.B)[0], s.B.Host!.Cluster);
+        s.World.DelaysReply = request => request is Replication.Peers.PeerRequest.Entries ? 150 : 0;
         s.Deliver(Written(s, key, owner.Share!.Request.Ballot.TermOfKey(99).Next()), s.A, s.C);
         owner.Share = null;
         s.Until("B has a new share term", () => owner.Share is not null);
