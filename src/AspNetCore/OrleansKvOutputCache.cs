@@ -27,10 +27,8 @@ public static class OrleansKvOutputCache
         return services.Replace(ServiceDescriptor.Singleton<IOutputCacheStore>(s =>
         {
             var client = s.GetRequiredKeyedService<IKeyValueClient>(options.ClientName);
-#pragma warning disable RS0030 // the default for a caller without a clock of its own
-            var time = s.GetService<TimeProvider>() ?? TimeProvider.System;
-#pragma warning restore RS0030
-            return new Store(client, new(client, Options.Options.Create(options), time), options.KeyPrefix);
+            var cache = OrleansKvCache.Create(s, client, Options.Options.Create(options));
+            return new Store(client, cache, options.KeyPrefix);
         }));
     }
 

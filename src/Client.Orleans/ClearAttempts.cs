@@ -29,7 +29,7 @@ internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
                     return new Attempt<WriteResult>.Busy(reason, null);
             }
         var left = maxWait - time.GetElapsedTime(start);
-        return left > TimeSpan.Zero
+        return left > RetryPolicy.ReserveOf(maxWait)
             ? await store.ClearEpochAsync(_epoch!.Value, left, cancellation).ConfigureAwait(false)
             : new Attempt<WriteResult>.Busy("no time was left", null);
     }

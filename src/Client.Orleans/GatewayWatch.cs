@@ -34,6 +34,9 @@ internal sealed class GatewayWatch : IDisposable
     private static readonly TimeSpan MaxProbe = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRefusal = TimeSpan.FromMinutes(1);
 
+    /// <summary>The connections of all clients in this process, until their end cannot fail a new call.</summary>
+    private static readonly ConcurrentDictionary<ConnectionContext, EndPoint> InUse = new();
+
     /// <summary>
     /// For each known gateway, what ends its connection or the attempt to open one; it is canceled
     /// while the gateway is silent.
@@ -53,6 +56,9 @@ internal sealed class GatewayWatch : IDisposable
 
     /// <summary>How many connections have closed; null if Orleans opens them without this watch.</summary>
     public int? Closed => _seesConnections ? Volatile.Read(ref _closed) : null;
+
+    /// <summary>Lets the test cluster wait until every client in its process has left a gateway.</summary>
+    public static bool IsInUse(EndPoint gateway) => InUse.Values.Contains(gateway);
 
     /// <summary>Adds gateways that Orleans has not tried yet. They may be the only ones that answer a probe.</summary>
     public void Add(IEnumerable<EndPoint> gateways)
@@ -111,10 +117,11 @@ internal sealed class GatewayWatch : IDisposable
         else _known.TryUpdate(gateway, new(), connections);
     }
 
-    private async Task EndCallsAsync()
+    private async Task EndCallsAsync(ConnectionContext closed)
     {
         await Task.Delay(Grace / 2, Time).ConfigureAwait(false); // Orleans may use the connection for a moment longer
         var calls = Interlocked.Exchange(ref _calls, new());
+        InUse.TryRemove(closed, out _);
         await Task.Delay(Grace, Time).ConfigureAwait(false);
         await calls.CancelAsync().ConfigureAwait(false);
     }
@@ -128,12 +135,13 @@ internal sealed class GatewayWatch : IDisposable
             if (silent.IsCancellationRequested) throw new SocketException((int)SocketError.TimedOut);
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, silent);
             var connection = await sockets.ConnectAsync(endpoint, attempt.Token).ConfigureAwait(false);
+            InUse[connection] = endpoint;
             var abort = silent.Register(connection.Abort);
             connection.ConnectionClosed.Register(() =>
             {
                 abort.Unregister();
                 Interlocked.Increment(ref watch._closed);
-                _ = watch.EndCallsAsync();
+                _ = watch.EndCallsAsync(connection);
             });
             return connection;
         }

@@ -30,13 +30,23 @@ internal sealed class GrainKeyValueClient : IChangeClient
 
     public ILogger Logger => _logger;
 
-    public async Task<ReadResult> TryGetAsync(
-        string key, ReadOptions? options = null, CancellationToken cancellationToken = default) =>
-        await _calls.ReadAsync(Key.Existing(key).Text, options.Checked().Deadline, cancellationToken)
-            .ConfigureAwait(false);
+    public TimeSpan? Deadline => _options.Retry.Deadline;
 
-    public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
-        await ChangeAsync(operation.Prepare().Identified(), cancellationToken).ConfigureAwait(false);
+    public async Task<ReadResult> TryGetAsync(
+        string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        if (options is { Consistency: Consistency.Local })
+            IgnoredOptions.Warn(this, "A get over Orleans", nameof(options.Consistency), "Read locally over HTTP.");
+        return await _calls.ReadAsync(Key.Existing(key).Text, options.Checked().Deadline, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken)
+    {
+        var prepared = operation.Prepare();
+        IgnoredOptions.Check(this, prepared);
+        return await ChangeAsync(prepared.Identified(), cancellationToken).ConfigureAwait(false);
+    }
 
     public async Task<WriteResult> TryPushAsync(
         string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
@@ -52,6 +62,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
     {
         var prepared = Array.ConvertAll(PreparedOperation.Of(operations), operation => operation.Identified());
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
+        IgnoredOptions.Check(this, prepared, deadline);
         return await ClientBatch.RunAsync(
             this, prepared, deadline ?? _options.Retry.Deadline, _time, ChangeAsync, cancellationToken)
             .ConfigureAwait(false);
@@ -61,6 +72,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
         Transaction transaction, CancellationToken cancellationToken = default)
     {
         var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(_time));
+        IgnoredOptions.Check(this, prepared.Then.Concat(prepared.Else), prepared.Deadline);
         var call = new TransactionCall(
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
             [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],

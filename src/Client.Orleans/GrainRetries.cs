@@ -17,7 +17,7 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCallFilter
 {
-    private readonly StoreManifest _manifest = new(services);
+    private readonly StoreManifest _manifest = services.GetRequiredService<StoreManifest>();
 
     /// <summary>False if a program has borrowed UseGateways for a cluster of its own.</summary>
     private readonly bool _isOfStore =
@@ -36,6 +36,10 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
             return watch;
         });
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, GrainRetries>());
+        services.TryAddSingleton<StoreManifest>();
+        OrleansInternals.AddTo(services);
+        // Orleans times its calls, and returns to a gateway, by this clock; by default, by that of the application.
+        services.TryAddKeyedSingleton(TimeProviderNames.Messaging, (_, _) => RealClock.Time);
         // Orleans registers the factory of its connections under a key that is not public.
         if (services.LastOrDefault(service => service.ServiceType == typeof(IConnectionFactory)) is
             { IsKeyedService: true, KeyedImplementationFactory: { } create } sockets)
@@ -56,9 +60,7 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
 
     private static StoreCalls Build(IServiceProvider services)
     {
-#pragma warning disable RS0030 // the default for a caller without a clock of its own
-        var time = services.GetService<TimeProvider>() ?? TimeProvider.System;
-#pragma warning restore RS0030
+        var time = RealClock.Time;
         return new(
             new(services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GatewayWatch>(), time),
             services.GetRequiredService<IOptions<OrleansKvOptions>>().Value.Retry,

@@ -36,12 +36,21 @@ public static class OrleansKvServices
         if (SharedOrleansCheck.HasOrleans(services) && !SharedOrleansCheck.IsOfStore(services)
             && new ServiceCollection().AddOrleansClient(Connect) is var own && SharedOrleansCheck.HasOrleans(own))
         {
-            services.TryAddSingleton(s => new OwnOrleansClient(own, s));
-            services.AddHostedService(s => s.GetRequiredService<OwnOrleansClient>());
+            if (!HasOwnClient(services))
+            {
+                services.AddSingleton(s => new OwnOrleansClient(own, s));
+                OrleansClientLifetime.Add(services, s => s.GetRequiredService<OwnOrleansClient>().HostedServices);
+            }
         }
         else
         {
-            SharedOrleansCheck.AddForOwnClient(services.AddOrleansClient(Connect));
+            var ofProgram = services.ToArray();
+            services.AddOrleansClient(client =>
+            {
+                OrleansClientLifetime.Adopt(services, services.Except(ofProgram));
+                Connect(client);
+            });
+            SharedOrleansCheck.AddForOwnClient(services);
         }
         return services.AddClient(configure);
 
@@ -64,16 +73,28 @@ public static class OrleansKvServices
 
     /// <summary>As the other overload, with options from a configuration.</summary>
     /// <param name="services">The program's services.</param>
-    /// <param name="cluster">Says how to find the nodes: by UseGateways, or by UseAdoNetClustering.</param>
+    /// <param name="cluster">Says how to find the nodes, unless the section does; may also add TLS.</param>
     /// <param name="section">
-    /// Has the names of <see cref="OrleansKvOptions"/>, such as "Retry:Deadline", except Json; a name that is
-    /// not one of them fails the start.
+    /// May have a list "Gateways", and the names of <see cref="RetryPolicy"/> under "Retry"; any other name fails the
+    /// start.
     /// </param>
     public static IServiceCollection AddOrleansKv(
         this IServiceCollection services, Action<IClientBuilder> cluster, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return services.AddOrleansKv(cluster, o => RetrySettings.Apply(section, o));
+        ArgumentNullException.ThrowIfNull(cluster);
+        var settings = new ClientSection(section);
+        return services.AddOrleansKv(settings.HasGateways ? UseConfigured : cluster, settings.Apply);
+
+        void UseConfigured(IClientBuilder client)
+        {
+            client.Services.AddSingleton<IGatewayListProvider>(_ => settings.ReadGateways());
+            var configured = SharedOrleansCheck.Gateways(client.Services);
+            cluster(client.WatchGateways().LearnGateways());
+            if (SharedOrleansCheck.Gateways(client.Services) != configured)
+                throw new InvalidOperationException(
+                    "Both the code and \"Gateways\" in the configuration say where the nodes are: remove one.");
+        }
     }
 
     /// <summary>
@@ -84,12 +105,8 @@ public static class OrleansKvServices
     /// <param name="client">The Orleans client.</param>
     /// <param name="gateways">host:port of one or more gateways, as in the cluster file.</param>
     /// <exception cref="ArgumentException">An address is not valid, or there is none.</exception>
-    public static IClientBuilder UseGateways(this IClientBuilder client, params string[] gateways)
-    {
-        client.UseFixedGateways(gateways).Services.TryAddEnumerable(
-            ServiceDescriptor.Singleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayLearning>());
-        return client;
-    }
+    public static IClientBuilder UseGateways(this IClientBuilder client, params string[] gateways) =>
+        client.UseFixedGateways(gateways).LearnGateways();
 
     /// <summary>As <see cref="UseGateways"/>, but the client connects to no other addresses.</summary>
     /// <param name="client">The Orleans client.</param>
@@ -100,8 +117,7 @@ public static class OrleansKvServices
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(gateways);
         client.Services.AddSingleton<IGatewayListProvider>(GatewayAddresses.Parse(gateways));
-        GrainRetries.AddTo(client.Services);
-        return client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
+        return client.WatchGateways();
     }
 
     /// <summary>
@@ -115,7 +131,7 @@ public static class OrleansKvServices
         this IServiceCollection services, Action<OrleansKvOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (!services.Any(service => service.ServiceType == typeof(OwnOrleansClient)))
+        if (!HasOwnClient(services))
         {
             SharedOrleansCheck.AddForGivenClient(services);
             GrainRetries.AddTo(services);
@@ -123,16 +139,36 @@ public static class OrleansKvServices
         return services.AddClient(configure);
     }
 
-    /// <summary>As the other overload, with options from a configuration.</summary>
+    /// <summary>
+    /// Connects to the "Gateways" of a configuration section, as UseGateways does. If the section has none, the process
+    /// must have an Orleans client of the store already.
+    /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="section">
-    /// Has the names of <see cref="OrleansKvOptions"/>, such as "Retry:Deadline", except Json; a name that is
-    /// not one of them fails the start.
+    /// May have a list "Gateways", and the names of <see cref="RetryPolicy"/> under "Retry"; any other name fails the
+    /// start.
     /// </param>
     public static IServiceCollection AddOrleansKv(this IServiceCollection services, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return services.AddOrleansKv(o => RetrySettings.Apply(section, o));
+        var settings = new ClientSection(section);
+        return settings.HasGateways ? services.AddOrleansKv(_ => { }, section) : services.AddOrleansKv(settings.Apply);
+    }
+
+    private static bool HasOwnClient(IServiceCollection services) =>
+        services.Any(service => service.ServiceType == typeof(OwnOrleansClient));
+
+    private static IClientBuilder WatchGateways(this IClientBuilder client)
+    {
+        GrainRetries.AddTo(client.Services);
+        return client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = GatewayAddresses.RefreshPeriod);
+    }
+
+    private static IClientBuilder LearnGateways(this IClientBuilder client)
+    {
+        client.Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayLearning>());
+        return client;
     }
 
     private static IServiceCollection AddClient(this IServiceCollection services, Action<OrleansKvOptions>? configure)
@@ -149,28 +185,13 @@ public static class OrleansKvServices
             s.GetService<OwnOrleansClient>()?.Gateways ?? s.GetRequiredService<GatewayWatch>(),
             s.GetRequiredService<IOptions<OrleansKvOptions>>().Value,
             s.GetRequiredService<ILogger<GrainKeyValueClient>>(),
-#pragma warning disable RS0030 // the default for a caller without a clock of its own
-            s.GetService<TimeProvider>() ?? TimeProvider.System));
-#pragma warning restore RS0030
+            RealClock.Time));
         return services;
 
         static IGrainFactory GrainsOf(IServiceProvider program) =>
-            program.GetService<OwnOrleansClient>()?.Grains ?? program.GetRequiredService<IGrainFactory>();
-    }
-}
-
-/// <summary>The options that can be set in a configuration.</summary>
-internal sealed class RetrySettings
-{
-    public RetryPolicy Retry { get; set; } = new();
-
-    /// <exception cref="InvalidOperationException">A name is unknown, or a value has the wrong type.</exception>
-    public static void Apply(IConfiguration section, OrleansKvOptions options)
-    {
-        OptionNames.Check(section, [nameof(Retry)]);
-        OptionNames.Check(section.GetSection(nameof(Retry)), OptionNames.OfRetries);
-        var settings = new RetrySettings { Retry = options.Retry };
-        section.Bind(settings);
-        options.Retry = settings.Retry;
+            program.GetService<OwnOrleansClient>()?.Grains ?? program.GetService<IGrainFactory>()
+            ?? throw new InvalidOperationException(
+                "AddOrleansKv was given no nodes: list \"Gateways\" in its configuration section, or call "
+                + "AddOrleansKv(cluster => cluster.UseGateways(...)).");
     }
 }

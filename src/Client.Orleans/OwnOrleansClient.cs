@@ -13,8 +13,7 @@ namespace OrleansKv.Client;
 /// The store's Orleans client in a container of its own, for a program that is a silo or a client of another cluster:
 /// Orleans allows one of them in a container.
 /// </summary>
-/// <remarks>It starts before the program's services and stops after them, so that grains can always use it.</remarks>
-internal sealed class OwnOrleansClient : IHostedLifecycleService, IDisposable, IAsyncDisposable
+internal sealed class OwnOrleansClient : IDisposable, IAsyncDisposable
 {
     private readonly ServiceProvider _services;
 
@@ -33,25 +32,7 @@ internal sealed class OwnOrleansClient : IHostedLifecycleService, IDisposable, I
 
     public GatewayWatch Gateways => _services.GetRequiredService<GatewayWatch>();
 
-    public async Task StartingAsync(CancellationToken cancellationToken)
-    {
-        foreach (var service in _services.GetServices<IHostedService>())
-            await service.StartAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    public async Task StoppedAsync(CancellationToken cancellationToken)
-    {
-        foreach (var service in _services.GetServices<IHostedService>().Reverse())
-            await service.StopAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public IEnumerable<IHostedService> HostedServices => _services.GetServices<IHostedService>();
 
     public void Dispose() => _services.Dispose();
 
@@ -114,8 +95,9 @@ internal sealed class SharedOrleansCheck : IHostedService
     }
 
     /// <summary>Orleans leaves it in the services when a silo or a client is added.</summary>
-    private static bool IsMarker(ServiceDescriptor service) => service.ServiceType.Name == "OrleansBuilderMarker";
+    public static bool IsMarker(ServiceDescriptor service) => service.ServiceType.Name == "OrleansBuilderMarker";
 
-    private static ServiceDescriptor? Gateways(IServiceCollection services) =>
+    /// <summary>The registration that tells the Orleans client its gateways; null if there is none.</summary>
+    public static ServiceDescriptor? Gateways(IServiceCollection services) =>
         services.LastOrDefault(service => service.ServiceType == typeof(IGatewayListProvider));
 }

@@ -15,6 +15,9 @@ internal sealed class StoreManifest(IServiceProvider services)
 {
     private volatile bool _isKnown;
 
+    /// <summary>Whether a request for the manifest has passed through here.</summary>
+    public bool IsKnown => _isKnown;
+
     public static bool IsRequested(IOutgoingGrainCallContext call) =>
         call.InterfaceMethod.ReturnType == typeof(ValueTask<ClusterManifestUpdate>);
 

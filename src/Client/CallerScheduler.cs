@@ -1,17 +1,111 @@
-using System.Runtime.CompilerServices;
-
 namespace OrleansKv.Client;
 
 /// <summary>
-/// For every await that comes before a callback of the caller. In a grain, the callback may use the grain's state, so
-/// it must run on the grain's scheduler. A synchronization context alone is not resumed: its thread may be blocked on
-/// this very call.
+/// Runs the callbacks of one call on the task scheduler of its caller: in a grain, they may use the grain's state. The
+/// rest of the call does not need that scheduler. A synchronization context alone is not resumed, because its thread
+/// may be blocked on this very call.
 /// </summary>
-internal static class CallerScheduler
+/// <remarks>
+/// A grain that blocks on the call never gets to a queued callback. But before a thread blocks on a task, .NET offers
+/// that thread to the task's scheduler. So the caller gets a task of this scheduler, which runs the callbacks on the
+/// offered thread. That thread is in the middle of the grain's turn, so nothing else uses the grain's state.
+/// </remarks>
+/// <param name="patience">The longest wait for a scheduler that is blocked without offering its thread.</param>
+internal sealed class CallerScheduler(TimeSpan patience) : TaskScheduler
 {
-    public static bool IsPresent => TaskScheduler.Current != TaskScheduler.Default;
+    /// <summary>Keeps the wait within the range of a timer.</summary>
+    private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
 
-    public static ConfiguredTaskAwaitable OnCallerScheduler(this Task task) => task.ConfigureAwait(IsPresent);
+    private readonly TaskScheduler _caller = Current;
 
-    public static ConfiguredTaskAwaitable<T> OnCallerScheduler<T>(this Task<T> task) => task.ConfigureAwait(IsPresent);
+    /// <summary>The lock of the two fields below. A blocked caller waits on it for their changes.</summary>
+    private readonly object _gate = new();
+    private Action? _nextCallback;
+    private bool _hasEnded;
+
+    private Task _call = Task.CompletedTask;
+
+    /// <summary>Returns a task with the outcome of the call, on which the caller may block.</summary>
+    public Task<T> AllowBlocking<T>(Task<T> call, CancellationToken cancellation)
+    {
+        if (_caller == Default || call.IsCompleted) return call;
+        _call = call;
+        const TaskCreationOptions Isolated =
+            TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously;
+#pragma warning disable RS0030 // this scheduler runs the task only after the call has ended
+        return Task.Factory.StartNew(() => call.GetAwaiter().GetResult(), cancellation, Isolated, this);
+#pragma warning restore RS0030
+    }
+
+    /// <summary>Runs a callback of the caller. A call has one at a time.</summary>
+    /// <exception cref="ChangeNotAppliedException">The scheduler is blocked; the callback will never run.</exception>
+    public async Task<T> InvokeAsync<T>(Func<T> callback, CancellationToken cancellation)
+    {
+        if (_caller == Default || _caller == Current) return callback();
+
+        // The scheduler, a blocked caller and the timeout compete for the callback: the first to complete this has it.
+        var taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = Task.Factory.StartNew(RunOnce, CancellationToken.None, TaskCreationOptions.DenyChildAttach, _caller);
+        lock (_gate)
+        {
+            _nextCallback = RunOnce;
+            Monitor.PulseAll(_gate);
+        }
+        var limit = patience < LongestPatience ? patience : LongestPatience;
+        await taken.Task.WaitAsync(limit, RealClock.Time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!taken.TrySetResult()) return await result.Task.ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        throw new ChangeNotAppliedException(
+            "its callback must run on the scheduler of the calling grain or task, which was blocked for "
+            + $"{patience.TotalSeconds:0.###} s. Await the call instead of blocking on it.");
+
+        void RunOnce()
+        {
+            if (!taken.TrySetResult()) return;
+            try
+            {
+                result.SetResult(callback());
+            }
+            catch (Exception e)
+            {
+                result.SetException(e);
+            }
+        }
+    }
+
+    protected override void QueueTask(Task task) => _call.ConfigureAwait(false).GetAwaiter().OnCompleted(() =>
+    {
+        TryExecuteTask(task);
+        lock (_gate)
+        {
+            _hasEnded = true;
+            Monitor.PulseAll(_gate);
+        }
+    });
+
+    /// <summary>Called by a thread that is about to block on the task.</summary>
+    /// <returns>False, because <see cref="QueueTask"/> completes the task.</returns>
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued)
+    {
+        // Any other thread would run the callbacks concurrently with the grain.
+        if (Current != _caller) return false;
+        while (WaitForCallback() is { } callback) callback();
+        return false;
+    }
+
+    protected override IEnumerable<Task> GetScheduledTasks() => [];
+
+    /// <returns>Null when the call has ended.</returns>
+    private Action? WaitForCallback()
+    {
+        lock (_gate)
+        {
+            while (_nextCallback is null && !_hasEnded) Monitor.Wait(_gate);
+            var callback = _nextCallback;
+            _nextCallback = null;
+            return callback;
+        }
+    }
 }

@@ -17,6 +17,7 @@ internal static class ClientBatch
 
         async ValueTask<BatchResult> RunOneAsync(PreparedOperation operation, TimeSpan left, CancellationToken stop)
         {
+            if (operation.Change is not null && left < RetryPolicy.ReserveOf(within)) return NotBegun(operation);
             try
             {
                 return operation.Change is null

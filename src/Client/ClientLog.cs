@@ -51,4 +51,7 @@ internal static partial class ClientLog
 
     [LoggerMessage(316, LogLevel.Error, "A listener rejected the new settings under '{Prefix}'.")]
     public static partial void SettingsRejected(this ILogger logger, string prefix, Exception exception);
+
+    [LoggerMessage(320, LogLevel.Warning, "{Call} ignores the option {Option}. {Advice}")]
+    public static partial void OptionIgnored(this ILogger logger, string call, string option, string advice);
 }

@@ -39,6 +39,13 @@ public static class PlainCalls
         CancellationToken cancellationToken = default) =>
         SetAsync(client, key, new(bytes, Value.Binary), options, cancellationToken);
 
+    /// <inheritdoc
+    /// cref="SetBytesAsync(IKeyValueClient, string, ReadOnlyMemory{byte}, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetBytesAsync(
+        this IKeyValueClient client, string key, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) =>
+        SetBytesAsync(client, key, bytes, options: null, cancellationToken);
+
     /// <summary>Stores the text as text/plain, in UTF-8.</summary>
     /// <returns>The revision.</returns>
     /// <exception cref="ArgumentException">
@@ -49,6 +56,12 @@ public static class PlainCalls
         this IKeyValueClient client, string key, string text, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         SetAsync(client, key, Value.FromText(text), options, cancellationToken);
+
+    /// <inheritdoc cref="SetStringAsync(IKeyValueClient, string, string, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetStringAsync(
+        this IKeyValueClient client, string key, string text, CancellationToken cancellationToken) =>
+        SetStringAsync(client, key, text, options: null, cancellationToken);
 
     /// <summary>Deletes a key.</summary>
     /// <returns>False when there was no such key.</returns>
@@ -62,6 +75,21 @@ public static class PlainCalls
         ArgumentNullException.ThrowIfNull(client);
         return (await client.TryDeleteAsync(key, options, cancellationToken).ConfigureAwait(false)).FoundOrThrow(key);
     }
+
+    /// <inheritdoc cref="DeleteAsync(IKeyValueClient, string, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<bool> DeleteAsync(
+        this IKeyValueClient client, string key, CancellationToken cancellationToken) =>
+        DeleteAsync(client, key, options: null, cancellationToken);
+
+    /// <summary>Deletes a key only if it is at this revision.</summary>
+    /// <returns>False when there was no such key.</returns>
+    /// <exception cref="ConditionFailedException">The key is at another revision.</exception>
+    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<bool> DeleteAsync(
+        this IKeyValueClient client, string key, long ifRevision, CancellationToken cancellationToken = default) =>
+        DeleteAsync(client, key, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     /// <summary>Adds to the integer of a key, atomically; an absent key counts from 0.</summary>
     /// <param name="by">May be negative.</param>
@@ -77,6 +105,12 @@ public static class PlainCalls
         return result.OrThrow(key).Number!.Value;
     }
 
+    /// <inheritdoc cref="IncrementAsync(IKeyValueClient, string, long, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> IncrementAsync(
+        this IKeyValueClient client, string key, long by, CancellationToken cancellationToken) =>
+        IncrementAsync(client, key, by, options: null, cancellationToken);
+
     /// <summary>Sets when the key expires without sending its value.</summary>
     /// <param name="timeToLive">Counted from now; null: the key never expires.</param>
     /// <returns>False when there was no such key.</returns>
@@ -91,6 +125,12 @@ public static class PlainCalls
         return (await client.TryTouchAsync(key, timeToLive, options, cancellationToken).ConfigureAwait(false))
             .FoundOrThrow(key);
     }
+
+    /// <inheritdoc cref="TouchAsync(IKeyValueClient, string, TimeSpan?, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<bool> TouchAsync(
+        this IKeyValueClient client, string key, TimeSpan? timeToLive, CancellationToken cancellationToken) =>
+        TouchAsync(client, key, timeToLive, options: null, cancellationToken);
 
     /// <summary>Sets when the key expires, only if it is at this revision.</summary>
     /// <param name="timeToLive">Counted from now; null: the key never expires.</param>

@@ -11,6 +11,9 @@ internal readonly record struct PreparedOperation(
     /// <summary>The condition of the caller; that of the change may also say that its key must exist.</summary>
     public Condition Given { get; private init; }
 
+    /// <summary>Whether the caller's options have a time to live that this operation does not use.</summary>
+    public bool IgnoresTimeToLive { get; private init; }
+
     /// <param name="timeToLive">
     /// The time to live for an operation that sets the expiry; other operations take it from the options.
     /// </param>
@@ -29,7 +32,11 @@ internal readonly record struct PreparedOperation(
         var ttl = (operation.NeedsTtl ? timeToLive : given.TimeToLive)?.TotalMilliseconds ?? 0;
         var change = operation.NewChange(
             given.Condition, value, by, (long)Math.Ceiling(ttl), given.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
-        return new(valid, change, given.IdempotencyKey, given.Deadline) { Given = given.Condition };
+        return new(valid, change, given.IdempotencyKey, given.Deadline)
+        {
+            Given = given.Condition,
+            IgnoresTimeToLive = given.TimeToLive is not null && (operation.NeedsTtl || !operation.Has(Takes.Ttl)),
+        };
     }
 
     /// <summary>Validates the whole batch, so that nothing is sent if a part of it is invalid.</summary>
@@ -90,6 +97,9 @@ internal interface IChangeClient : IKeyValueClient
 {
     /// <summary>For what is built on the client and has no log of its own.</summary>
     ILogger? Logger => null;
+
+    /// <summary>The deadline of a call that has none of its own; null: the default.</summary>
+    TimeSpan? Deadline => null;
 
     /// <summary>Returns a revision of a history with the very bytes that were stored.</summary>
     Task<KeyRevision> WithExactValueAsync(Key key, KeyRevision kept, CancellationToken cancellationToken) =>

@@ -54,6 +54,13 @@ public sealed class RetryPolicy
     public TimeSpan LongestPause { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
+    /// The last part of a deadline, in which a change that is definitely not applied is no longer sent. An attempt that
+    /// the deadline cuts off would make its outcome unknown.
+    /// </summary>
+    internal static TimeSpan ReserveOf(TimeSpan deadline) =>
+        TimeSpan.FromTicks(Math.Min(deadline.Ticks / 5, TimeSpan.TicksPerSecond));
+
+    /// <summary>
     /// Exponential, with jitter over the upper half, so that clients that failed together do not retry together.
     /// </summary>
     internal TimeSpan Pause(int round, Random random)

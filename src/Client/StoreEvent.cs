@@ -13,7 +13,9 @@ public abstract record StoreEvent(string? Token)
     /// <summary>The watch is established: every later write will be delivered.</summary>
     public sealed record Ready(string? Token) : StoreEvent(Token);
 
-    /// <summary>A value was stored, incremented or touched.</summary>
+    /// <summary>
+    /// A value was stored, incremented or touched. A typed watch never has this event: match <see cref="Put{T}"/>.
+    /// </summary>
     /// <param name="Key">The key.</param>
     /// <param name="Value">Null if the watch was requested without values.</param>
     /// <param name="Revision">The revision of the key after the change.</param>

@@ -83,7 +83,7 @@ public static class TransactionCalls
     /// <summary>
     /// Reads keys, lets the function compute changes, and commits them if none of the keys has changed meanwhile.
     /// Otherwise it calls the function again with the new values. Updates of one client that conflict take turns, so
-    /// share the client.
+    /// share the client. By default, a key that is set loses its expiry: see <see cref="TransactionDraft.KeepExpiry"/>.
     /// </summary>
     /// <param name="keys">The keys that the function may read. It may also write others.</param>
     /// <param name="update">
@@ -105,12 +105,23 @@ public static class TransactionCalls
         }
     }
 
-    /// <summary>As the other overload, for a function with a result.</summary>
+    /// <summary>
+    /// As the other overload, for a function with a result. By default, a key that is set loses its expiry: see
+    /// <see cref="TransactionDraft.KeepExpiry"/>.
+    /// </summary>
     /// <param name="update">It must not be asynchronous: what it writes after an await would come too late.</param>
     /// <returns>What the function returned in the round that committed.</returns>
-    public static async Task<T> UpdateManyAsync<T>(
+    public static Task<T> UpdateManyAsync<T>(
         this IKeyValueClient client, IEnumerable<string> keys, Func<TransactionDraft, T> update,
         CancellationToken cancellationToken = default)
+    {
+        var caller = new CallerScheduler(UpdateCalls.DeadlineOf(client));
+        return caller.AllowBlocking(RunRoundsAsync(client, keys, update, caller, cancellationToken), cancellationToken);
+    }
+
+    private static async Task<T> RunRoundsAsync<T>(
+        IKeyValueClient client, IEnumerable<string> keys, Func<TransactionDraft, T> update, CallerScheduler caller,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(update);
@@ -118,20 +129,20 @@ public static class TransactionCalls
             throw new ArgumentException("The function must not be asynchronous: await beforehand.", nameof(update));
         string[] names = [.. GetsOf(keys).Select(get => get.Key).Distinct()];
         var turns = Contended.GetValue(client, _ => new(1, Time));
-        if (!turns.IsAnyNamed(names) && await TryAsync(await ReadAsync().OnCallerScheduler()).OnCallerScheduler()
+        if (!turns.IsAnyNamed(names) && await TryAsync(await ReadAsync().ConfigureAwait(false)).ConfigureAwait(false)
             is (true, var first))
             return first;
         using var turn = turns.Enter(names, Patience);
-        await turn.Task.WaitAsync(cancellationToken).OnCallerScheduler();
+        await turn.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         IReadOnlyList<KeyEntry?> before = [];
         for (var round = 0; ; round++)
         {
             var began = Time.GetTimestamp();
-            var entries = await ReadAsync().OnCallerScheduler();
+            var entries = await ReadAsync().ConfigureAwait(false);
             if (round == Rounds) throw Conflict(names, before, entries);
-            if (await TryAsync(entries).OnCallerScheduler() is (true, var computed)) return computed;
+            if (await TryAsync(entries).ConfigureAwait(false) is (true, var computed)) return computed;
             before = entries;
-            await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).OnCallerScheduler();
+            await Task.Delay(Pause(round, Time.GetElapsedTime(began)), Time, cancellationToken).ConfigureAwait(false);
         }
 
         Task<IReadOnlyList<KeyEntry?>> ReadAsync() => GetManyAsync(client, names, cancellationToken);
@@ -139,10 +150,12 @@ public static class TransactionCalls
         async Task<(bool HasCommitted, T Computed)> TryAsync(IReadOnlyList<KeyEntry?> entries)
         {
             var draft = new TransactionDraft(client, names.Zip(entries).ToDictionary());
-            var computed = update(draft);
-            return (draft.End() is not { } transaction
-                || (await TransactAsync(client, transaction, cancellationToken).ConfigureAwait(false)).Succeeded,
-                computed);
+            var (computed, transaction) = await caller
+                .InvokeAsync(() => (update(draft), draft.End()), cancellationToken).ConfigureAwait(false);
+            if (transaction is null) return (true, computed);
+            var result = await client.TryTransactAsync(transaction, cancellationToken).ConfigureAwait(false);
+            UpdateCalls.WithAdvice(result.Outcome).OrThrow(result.Refused?.Key ?? "these keys");
+            return (result.Succeeded, computed);
         }
     }
 

@@ -47,10 +47,17 @@ public static class TypedCalls
 
     /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, CancellationToken)"/>
     /// <param name="type">How the value is read; in place of the client's own options.</param>
-    public static Task<Entry<T>?> FindAsync<T>(
+    public static async Task<Entry<T>?> FindAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
-        CancellationToken cancellationToken = default) =>
-        FindAsync(client, key, type, null, cancellationToken);
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(type);
+        var result = await client.TryGetAsync(key, null, cancellationToken).ConfigureAwait(false);
+        return result.OrThrow() is { } found
+            ? new(Decode(key, found.Value, type), found.Revision, found.ExpiresAt)
+            : null;
+    }
 
     /// <summary>
     /// Stores the value as JSON. In strings inside the value, System.Text.Json writes U+FFFD in place of an unpaired
@@ -64,6 +71,12 @@ public static class TypedCalls
         this IKeyValueClient client, string key, T value, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         SetAsync(client, key, value, InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetAsync<T>(
+        this IKeyValueClient client, string key, T value, CancellationToken cancellationToken) =>
+        SetAsync(client, key, value, options: null, cancellationToken);
 
     /// <summary>Compare and set: stores only if the key is at this revision.</summary>
     /// <returns>The new revision.</returns>
@@ -88,6 +101,12 @@ public static class TypedCalls
             .ConfigureAwait(false)).OrThrow(key).Revision;
     }
 
+    /// <inheritdoc cref="SetAsync{T}(IKeyValueClient, string, T, JsonTypeInfo{T}, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetAsync<T>(
+        this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        SetAsync(client, key, value, type, options: null, cancellationToken);
+
     /// <summary>Stores the value as JSON, and returns the outcome instead of throwing for it.</summary>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [OverloadResolutionPriority(1)] // new() means options
@@ -95,6 +114,12 @@ public static class TypedCalls
         this IKeyValueClient client, string key, T value, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         TrySetAsync(client, key, value, InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, CancellationToken cancellationToken) =>
+        TrySetAsync(client, key, value, options: null, cancellationToken);
 
     /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
     /// <param name="type">How the value is written; in place of the client's own options.</param>
@@ -105,18 +130,6 @@ public static class TypedCalls
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(type);
         return client.TrySetAsync(key, Encode(key, value, type), options, cancellationToken);
-    }
-
-    internal static async Task<Entry<T>?> FindAsync<T>(
-        IKeyValueClient client, string key, JsonTypeInfo<T> type, ReadOptions? options,
-        CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        ArgumentNullException.ThrowIfNull(type);
-        var result = await client.TryGetAsync(key, options, cancellationToken).ConfigureAwait(false);
-        return result.OrThrow() is { } found
-            ? new(Decode(key, found.Value, type), found.Revision, found.ExpiresAt)
-            : null;
     }
 
     internal static Value Encode<T>(string key, T value, JsonTypeInfo<T> type)
@@ -175,9 +188,13 @@ public static class TypedCalls
         return (default, $"The value ({stored.ContentType}) is not JSON of the type {typeof(T).Name}: {reason}");
     }
 
-    private static T? Deserialize<T>(Value stored, JsonTypeInfo<T> type) => typeof(T) == typeof(Value)
-        ? (T)(object)WrappedValues.Unwrap(stored)
-        : JsonSerializer.Deserialize(stored.Bytes.Span, type);
+    private static T? Deserialize<T>(Value stored, JsonTypeInfo<T> type)
+    {
+        if (typeof(T) == typeof(Value)) return (T)(object)WrappedValues.Unwrap(stored);
+        return Discriminators.Of(type) is { } derived
+            ? (T?)derived.Deserialize(stored.Bytes.Span)
+            : JsonSerializer.Deserialize(stored.Bytes.Span, type);
+    }
 
     private static JsonException Named(string what, JsonException e) =>
         new($"{what}: {e.Message}", e.Path, e.LineNumber, e.BytePositionInLine, e);

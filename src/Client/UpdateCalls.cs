@@ -12,15 +12,25 @@ public static class UpdateCalls
     /// </summary>
     private const int Rounds = 100;
 
-    /// <summary>Replaces the value of a key by one computed from it, without losing concurrent updates.</summary>
+    /// <summary>
+    /// Replaces the value of a key by one computed from it, without losing concurrent updates. By default, this removes
+    /// the key's expiry: see <see cref="UpdateOptions.KeepExpiry"/>.
+    /// </summary>
     /// <param name="update">
     /// Computes the new value from the current one (the type's default if there is no such key). May be called
     /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler.
     /// </param>
-    /// <param name="options">Only the time to live and the deadline of each step are used.</param>
+    /// <param name="options">
+    /// Prefer <see cref="UpdateOptions"/>. Of these, the condition and the idempotency key are ignored, with a warning
+    /// in the log.
+    /// </param>
     /// <returns>The value that was stored, with its revision.</returns>
-    /// <exception cref="ConditionFailedException">A hundred rounds were lost to other changes.</exception>
-    /// <exception cref="OutcomeUnknownException">It may have been stored, or may still be.</exception>
+    /// <exception cref="ConditionFailedException">
+    /// The condition of the UpdateOptions does not hold, or a hundred rounds were lost to other changes.
+    /// </exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// The value may have been stored, or may still be. A second call may apply the function twice.
+    /// </exception>
     /// <exception cref="JsonException">The current value is not JSON of this type.</exception>
     [OverloadResolutionPriority(1)] // new() means options
     public static Task<Entry<T>> UpdateAsync<T>(
@@ -28,27 +38,104 @@ public static class UpdateCalls
         CancellationToken cancellationToken = default) =>
         UpdateAsync(client, key, update, TypedCalls.InfoOf<T>(client), options, cancellationToken);
 
-    /// <summary>As the other overload, with a JsonTypeInfo.</summary>
+    /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
     /// <param name="type">How the value is read and written; in place of the client's own options.</param>
-    public static async Task<Entry<T>> UpdateAsync<T>(
+    public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type,
-        WriteOptions? options = null, CancellationToken cancellationToken = default)
+        WriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        UpdateAsync(client, key, update, type, UsedPartOf(client, options), cancellationToken);
+
+    /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
+    public static Task<Entry<T>> UpdateAsync<T>(
+        this IKeyValueClient client, string key, Func<T?, T> update, CancellationToken cancellationToken) =>
+        UpdateAsync(client, key, update, new UpdateOptions(), cancellationToken);
+
+    /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
+    /// <param name="options">The condition, the expiry and the deadline.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
+    public static Task<Entry<T>> UpdateAsync<T>(
+        this IKeyValueClient client, string key, Func<T?, T> update, UpdateOptions options,
+        CancellationToken cancellationToken = default) =>
+        UpdateAsync(client, key, update, TypedCalls.InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
+    /// <param name="type">How the value is read and written; in place of the client's own options.</param>
+    /// <param name="options">The condition, the expiry and the deadline.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
+    public static Task<Entry<T>> UpdateAsync<T>(
+        this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type, UpdateOptions options,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var caller = new CallerScheduler(options.Deadline ?? DeadlineOf(client));
+        var call = RunRoundsAsync(client, key, update, type, options, caller, cancellationToken);
+        return caller.AllowBlocking(call, cancellationToken);
+    }
+
+    /// <summary>The deadline of a client's calls; the default for a client from another library.</summary>
+    internal static TimeSpan DeadlineOf(IKeyValueClient client) =>
+        (client as IChangeClient)?.Deadline ?? new RetryPolicy().Deadline;
+
+    /// <summary>Replaces a node's advice to retry an unknown outcome, which does not hold for an update.</summary>
+    internal static WriteResult WithAdvice(WriteResult result)
+    {
+        if (result is not WriteResult.Unknown unknown) return result;
+        var reason = unknown.Reason.Replace(OutcomeTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal);
+        const string Advice = "Repeat the update only if its function recognizes its own earlier change.";
+        return unknown with { Reason = $"{reason.TrimEnd('.')}. {Advice}" };
+    }
+
+    private static async Task<Entry<T>> RunRoundsAsync<T>(
+        IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type, UpdateOptions options,
+        CallerScheduler caller, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(update);
-        var read = new ReadOptions { Deadline = options?.Deadline };
+        ArgumentNullException.ThrowIfNull(type);
+        var read = new ReadOptions { Deadline = options.Deadline };
+        var given = new WriteOptions
+        {
+            Condition = options.Condition,
+            TimeToLive = options.TimeToLive,
+            Deadline = options.Deadline,
+        }.Checked();
         WriteResult.ConditionFailed? failed = null;
         for (var round = 0; round < Rounds; round++)
         {
-            var found = await TypedCalls.FindAsync(client, key, type, read, cancellationToken).OnCallerScheduler();
-            var value = update(found is null ? default : found.Value);
-            var condition = found is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(found.Revision);
-            var change = (options ?? new()) with { Condition = condition.Condition, IdempotencyKey = null };
-            var json = TypedCalls.Encode(key, value, type);
-            var result = await client.TrySetAsync(key, json, change, cancellationToken).OnCallerScheduler();
+            var found = (await client.TryGetAsync(key, read, cancellation).ConfigureAwait(false)).OrThrow();
+            // The write demands this very state, so the condition still holds if it commits.
+            if (!given.Condition.HoldsFor(found?.Value, found?.Revision ?? 0))
+                throw new ConditionFailedException(key, found?.Revision);
+            var change = given with { Condition = found is null ? Condition.Absent : Condition.At(found.Revision) };
+            if (options.KeepExpiry && found is not null)
+                change = change with { TimeToLive = null, ExpiresAt = found.ExpiresAt };
+
+            var (value, json) = await caller.InvokeAsync(() => Compute(found), cancellation).ConfigureAwait(false);
+            var result = await client.TrySetAsync(key, json, change, cancellation).ConfigureAwait(false);
             failed = result as WriteResult.ConditionFailed;
-            if (failed is null) return new(value, result.OrThrow(key).Revision, null);
+            if (failed is null) return new(value, WithAdvice(result).OrThrow(key).Revision, change.ExpiresAt);
         }
         throw new ConditionFailedException(key, failed?.Revision);
+
+        // The new value may share objects with a grain's state, so it is encoded in the same turn.
+        (T, Value) Compute(ReadResult.Found? found)
+        {
+            var value = update(found is null ? default : TypedCalls.Decode(key, found.Value, type));
+            return (value, TypedCalls.Encode(key, value, type));
+        }
+    }
+
+    private static UpdateOptions UsedPartOf(IKeyValueClient client, WriteOptions? options)
+    {
+        if (options is { Condition.Kind: not ConditionKind.Always })
+            IgnoredOptions.Warn(
+                client, nameof(UpdateAsync), nameof(options.Condition),
+                "Pass new UpdateOptions { Condition = ... } in place of WriteOptions.");
+        if (options?.IdempotencyKey is not null)
+            IgnoredOptions.Warn(
+                client, nameof(UpdateAsync), nameof(options.IdempotencyKey),
+                "A second call applies the function again: record the id in the value, and check for it there.");
+        return new() { TimeToLive = options?.TimeToLive, Deadline = options?.Deadline };
     }
 }

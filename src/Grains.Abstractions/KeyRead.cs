@@ -35,6 +35,9 @@ public sealed class KeyRead
     /// <summary>The reason, if unavailable.</summary>
     [Id(5)] public string? Reason { get; init; }
 
+    /// <inheritdoc cref="ReadResult.Found.StoreTime"/>
+    [Id(6)] internal DateTimeOffset? StoreTime { get; init; }
+
     /// <summary>Converts a result into the form that is sent.</summary>
     public static KeyRead From(ReadResult result) => result switch
     {
@@ -45,6 +48,7 @@ public sealed class KeyRead
             ContentType = m.Value.ContentType,
             Revision = m.Revision,
             ExpiresAt = m.ExpiresAt,
+            StoreTime = m.StoreTime,
         },
         ReadResult.Absent => new() { Kind = ReadKind.Absent },
         ReadResult.Unavailable m => new() { Kind = ReadKind.Unavailable, Reason = m.Reason },
@@ -54,7 +58,10 @@ public sealed class KeyRead
     /// <summary>The result of the read; its type says how it ended.</summary>
     public ReadResult ToResult() => Kind switch
     {
-        ReadKind.Found => new ReadResult.Found(Bytes.ToValue(Value ?? [], ContentType)!, Revision, ExpiresAt),
+        ReadKind.Found => new ReadResult.Found(Bytes.ToValue(Value ?? [], ContentType)!, Revision, ExpiresAt)
+        {
+            StoreTime = StoreTime,
+        },
         ReadKind.Absent => new ReadResult.Absent(),
         _ => new ReadResult.Unavailable(Reason ?? ""),
     };

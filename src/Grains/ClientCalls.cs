@@ -15,7 +15,8 @@ internal static class ClientCalls
     {
         using var span = Trace();
         var read = await engine.GetAsync(Client, KeyOf(engine, key, true), Consistency.Linearizable, cancellation);
-        return KeyRead.From(read.OrThrow(nameof(key)));
+        var result = read.OrThrow(nameof(key));
+        return KeyRead.From(result is ReadResult.Found found ? found.Dated(engine.Time) : result);
     }
 
     public static async Task<HistoryRead> GetHistoryAsync(

@@ -33,6 +33,7 @@ public sealed class TtlTests : ApiTest
         (await PutAsync("/k?ttl=90", Text("x"))).Is(201);
         var answer = await GetAsync("/k?raw");
         Assert.Equal("2030-01-01T00:01:30.0000000Z", answer.Message.Headers.GetValues("Expires-At").Single());
+        Assert.Equal("2030-01-01T00:00:00.0000000Z", answer.Message.Headers.GetValues("Store-Time").Single());
     }
 
     [Fact]

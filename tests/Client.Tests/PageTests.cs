@@ -39,6 +39,12 @@ public sealed class PageTests
         });
         Start(services =>
         {
+            var configuration = new ConfigurationBuilder()
+                .AddInMemoryCollection([new("OrleansKv:Gateways:0", "127.0.0.1:3300")]).Build();
+            services.AddOrleansKv(configuration.GetSection("OrleansKv"));
+        });
+        Start(services =>
+        {
             services.AddOrleansKvHttp(o => o.Nodes.Add("127.0.0.1:3000"));
             services.AddOrleansKvHttp(o => o.Json.Converters.Add(new JsonStringEnumConverter()));
             services.AddOrleansKvDistributedCache(o => o.KeyPrefix = "cache/");
@@ -58,6 +64,10 @@ public sealed class PageTests
         var cart = await store.GetAsync<Cart>("carts/ada");
 
         Assert.Equal(["tea", "cup", "pot"], cart!.Items);
+
+        await store.UpdateAsync<Cart>("carts/ada", old => new([.. old!.Items, "lid"]),
+            new UpdateOptions { Condition = Condition.Exists, KeepExpiry = true });
+        Assert.Equal("lid", (await store.GetAsync<Cart>("carts/ada"))!.Items[^1]);
     }
 
     [Fact]
@@ -109,7 +119,7 @@ public sealed class PageTests
     public async Task A_watch_keeps_a_copy()
     {
         await using var cluster = await KvCluster.StartAsync();
-        var (store, known) = (cluster.Client(), new Dictionary<string, Value?>());
+        var (store, known) = (cluster.Client(), new Dictionary<string, Cart>());
         string[] events = [Event("put", 1), Event("put", 2), Event("delete", 1), Event("put", 3), Event("put", 4)];
         cluster.A.Fault = new EventScript().ThenSilence(string.Join("\n\n", events) + "\n\n").AnswerAsync;
         using var stop = new CancellationTokenSource();
@@ -123,15 +133,16 @@ public sealed class PageTests
             $$"""
             event: {{kind}}
             id: t
-            data: {"key":"carts/{{cart}}","revision":1,"value":"full","contentType":"text/plain"}
+            data: {"key":"carts/{{cart}}","revision":1,"value":{"items":["tea"]},"contentType":"application/json"}
             """;
 
         async Task WatchAsync(CancellationToken stopping)
         {
-            await foreach (var e in store.WatchAsync("carts/", new() { Snapshot = true }, stopping))
+            await foreach (var e in store.WatchAsync<Cart>("carts/", new() { Snapshot = true }, stopping))
                 switch (e)
                 {
-                    case StoreEvent.Put put: known[put.Key] = put.Value; break;
+                    case StoreEvent.Put<Cart> put: known[put.Key] = put.Value; break;
+                    case StoreEvent.Unreadable other: known.Remove(other.Key); break;
                     case StoreEvent.Deleted deleted: known.Remove(deleted.Key); break;
                     case StoreEvent.Expired expired: known.Remove(expired.Key); break;
                     case StoreEvent.Cleared or StoreEvent.Resync: known.Clear(); break;

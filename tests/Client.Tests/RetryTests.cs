@@ -99,6 +99,24 @@ public sealed class RetryTests
         Assert.Single(_net.Sent);
     }
 
+    [Theory]
+    [InlineData(80, 300), InlineData(80, 1000), InlineData(2500, 10_000)]
+    public async Task A_change_that_was_not_applied_gets_no_attempt_that_its_deadline_would_cut_off(
+        int refusal, int deadline)
+    {
+        for (var i = 0; i < 30; i++) _net.ThenRefuseAfter(Ms(refusal));
+        using var client = _net.Client(p => p.Deadline = Ms(deadline), nodes: 2);
+        Assert.IsType<WriteResult.NotApplied>(await _net.RunAsync(client.TrySetAsync("k", Text)));
+        Assert.True(_net.Sent.Count > 1);
+    }
+
+    [Fact]
+    public async Task A_change_whose_answer_was_lost_uses_the_rest_of_its_deadline()
+    {
+        using var client = _net.ThenHang().Then(201, "ETag", "\"1\"").Client(p => p.Deadline = Ms(6100), nodes: 2);
+        Assert.IsType<WriteResult.Committed>(await _net.RunAsync(client.TrySetAsync("k", Text)));
+    }
+
     [Fact]
     public async Task A_failed_operation_gives_the_reason_that_a_node_gave_rather_than_that_time_was_up()
     {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Messaging;
 using OrleansKv.Client.Caching;
 using OrleansKv.Client.Tests.Support;
 
@@ -181,8 +182,7 @@ public sealed class ServiceTests
         await using var cluster = await KvCluster.StartAsync();
         using var host = Build(services =>
         {
-            services.AddSingleton<TimeProvider>(new PatientTime());
-            services.AddOrleansKvHttp(o => o.Nodes.Add(cluster.A.Address));
+            services.AddSingleton<IKeyValueClient>(cluster.Client(time: new PatientTime()));
             services.AddHealthChecks()
                 .AddOrleansKv(timeout: TimeSpan.FromSeconds(60))
                 .AddOrleansKv(
@@ -195,6 +195,33 @@ public sealed class ServiceTests
         report = await health.CheckHealthAsync(r => r.Name == "weak");
         Assert.Equal(HealthStatus.Degraded, report.Status);
         Assert.Contains("connection refused", report.Entries["weak"].Description);
+    }
+
+    [Theory]
+    [InlineData(200, """{"policies":[]}""", HealthStatus.Healthy)]
+    [InlineData(503, """{"type":"urn:orleanskv:unavailable"}""", HealthStatus.Unhealthy)]
+    public async Task With_a_token_for_a_prefix_the_health_check_makes_a_read_that_it_allows(
+        int status, string answer, HealthStatus expected)
+    {
+        var net = new Scripted().ThenBody(403, """{"type":"urn:orleanskv:forbidden"}""").ThenBody(status, answer);
+        using var client = net.Client();
+        var check = new StoreHealthCheck(client, TimeSpan.FromMilliseconds(100));
+        var checking = check.CheckHealthAsync(new() { Registration = new("store", check, null, null) });
+        Assert.Equal(expected, (await net.RunAsync(checking)).Status);
+    }
+
+    [Fact]
+    public void Gateways_in_a_section_are_a_list_of_addresses_that_the_code_does_not_contradict()
+    {
+        foreach (var wrong in new[] { Section(("Gateways", "a:1,b:1")), Section(("Gateways:0", "no port")) })
+        {
+            using var host = Build(services => services.AddOrleansKv(wrong));
+            var e = Assert.Throws<InvalidOperationException>(host.Services.GetService<IGatewayListProvider>);
+            Assert.Contains("Set 'Kv:Gateways' to a list of host:port", e.Message);
+        }
+        var twice = Assert.Throws<InvalidOperationException>(() =>
+            new ServiceCollection().AddOrleansKv(c => c.UseGateways("a:1"), Section(("Gateways:0", "b:1"))));
+        Assert.Contains("remove one", twice.Message);
     }
 
     private static IHost Build(Action<IServiceCollection> configure)

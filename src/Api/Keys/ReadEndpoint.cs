@@ -10,6 +10,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
 {
     private const string Confirmed = "Confirmed";
     private const string ExpiresAt = "Expires-At";
+    private const string StoreTime = "Store-Time";
     private const string Rev = "rev";
 
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
@@ -54,7 +55,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
                 when !Preconditions.IsWanted(context.Request.Headers.IfMatch, found.Revision):
                 return ResultMap.ProblemOf(new WriteResult.ConditionFailed(found.Revision));
             case ReadResult.Found found:
-                await SendAsync(context, key, found, found.Confirmed && !isLocal, raw.Value);
+                await SendAsync(context, key, found.Dated(engine.Time), found.Confirmed && !isLocal, raw.Value);
                 return null;
             case ReadResult.Absent:
                 return Problems.NoSuchKey(key);
@@ -130,6 +131,8 @@ internal sealed class ReadEndpoint(StoreEngine engine)
         var (response, value) = (context.Response, found.Value);
         if (found.ExpiresAt is { } expires)
             response.Headers[ExpiresAt] = expires.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        if (found.StoreTime is { } now)
+            response.Headers[StoreTime] = now.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
         response.ContentType = MediaTypes.ForHeader(value.ContentType);
         response.ContentLength = value.Bytes.Length;
         response.Headers.XContentTypeOptions = "nosniff";

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace OrleansKv.Client.Caching;
@@ -12,6 +13,9 @@ namespace OrleansKv.Client.Caching;
 /// <exception cref="KeyValueException">The store did not complete the call within the deadline.</exception>
 public sealed class OrleansKvCache : IBufferDistributedCache
 {
+    /// <summary>A smaller difference from the store's clock is not worth a second write.</summary>
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1);
+
     private readonly IKeyValueClient _client;
     private readonly TimeProvider _time;
     private readonly OrleansKvCacheOptions _options;
@@ -20,16 +24,22 @@ public sealed class OrleansKvCache : IBufferDistributedCache
 
     /// <param name="client">The store; the cache's deadline replaces the client's.</param>
     /// <param name="options">Read once.</param>
-    /// <param name="time">Used for the lifetimes of entries, and for how long the circuit stays open.</param>
+    /// <param name="time">Turns a date of expiration into a lifetime, and times the circuit breaker.</param>
     /// <exception cref="ArgumentException">The options are not valid; the message says why.</exception>
     public OrleansKvCache(IKeyValueClient client, IOptions<OrleansKvCacheOptions> options, TimeProvider time)
+        : this(client, options, time, circuitTime: time)
+    {
+    }
+
+    private OrleansKvCache(
+        IKeyValueClient client, IOptions<OrleansKvCacheOptions> options, TimeProvider time, TimeProvider circuitTime)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(time);
         new OrleansKvCacheOptionsValidator().ThrowUnlessValid(options.Value, nameof(options));
         (_client, _time, _options) = (client, time, options.Value);
-        (_circuit, _keys) = (new(_options, time), new(_options.KeyPrefix));
+        (_circuit, _keys) = (new(_options, circuitTime), new(_options.KeyPrefix));
     }
 
     /// <inheritdoc/>
@@ -92,13 +102,18 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
 #pragma warning restore RS0030
 
+    /// <summary>Creates the cache of a host. A fake clock of the application must not keep the circuit open.</summary>
+    internal static OrleansKvCache Create(
+        IServiceProvider services, IKeyValueClient client, IOptions<OrleansKvCacheOptions> options) =>
+        new(client, options, services.GetService<TimeProvider>() ?? RealClock.Time, circuitTime: RealClock.Time);
+
     private async Task<ReadOnlyMemory<byte>?> AccessAsync(string key, CancellationToken token)
     {
         var (name, found) = await CallAsync(key, ReadAsync, token).ConfigureAwait(false);
         if (found is null) return null;
         var lifetime = CacheLifetime.Parse(found.Value.ContentType);
-        var now = _time.GetUtcNow();
-        if (lifetime.Absolute <= now) return null;
+        // The store expires the entry by its own time, from which this machine's clock may be far off.
+        var now = found.StoreTime ?? _time.GetUtcNow();
         if (lifetime.Sliding is not null && IsWorthExtending(found, lifetime, now))
             await ExtendAsync(name, lifetime.LeftAt(now), found.Revision, token).ConfigureAwait(false);
         return found.Value.Bytes;
@@ -131,13 +146,37 @@ public sealed class OrleansKvCache : IBufferDistributedCache
         ArgumentNullException.ThrowIfNull(given, "options");
         var now = _time.GetUtcNow();
         var lifetime = CacheLifetime.Of(given, now);
+        if (lifetime.Absolute <= now) return RemoveAsync(key, token);
         var value = new Value(bytes, lifetime.ContentType);
         var options = new WriteOptions { TimeToLive = lifetime.LeftAt(now), Deadline = _options.Deadline };
-        return CallAsync(
-            key,
-            async (name, stop) =>
-                (await _client.TrySetAsync(name, value, options, stop).ConfigureAwait(false)).OrThrow(name),
-            token);
+        return CallAsync(key, WriteAsync, token);
+
+        async Task<WriteResult> WriteAsync(string name, CancellationToken stop)
+        {
+            var written = (await _client.TrySetAsync(name, value, options, stop).ConfigureAwait(false)).OrThrow(name);
+            if (lifetime is { Sliding: not null, Absolute: not null })
+                await CorrectEndAsync(name, value, lifetime, stop).ConfigureAwait(false);
+            return written;
+        }
+    }
+
+    /// <summary>
+    /// Rewrites a sliding entry if its absolute end came from a wrong clock, because readers compare that end with the
+    /// store's time. Only a read reports that time. The entry is stored already, so a failure here is not an error.
+    /// </summary>
+    private async Task CorrectEndAsync(string name, Value stored, CacheLifetime lifetime, CancellationToken token)
+    {
+        var read = await _client.TryGetAsync(name, new() { Deadline = _options.Deadline }, token).ConfigureAwait(false);
+        if (read is not ReadResult.Found { StoreTime: { } storeTime } found || found.Value != stored) return;
+        var lead = storeTime - _time.GetUtcNow();
+        if (lead.Duration() <= ClockTolerance) return;
+        var corrected = lifetime with { Absolute = lifetime.Absolute + lead };
+        var options = WriteOptions.IfRevision(found.Revision) with
+        {
+            TimeToLive = corrected.LeftAt(storeTime),
+            Deadline = _options.Deadline,
+        };
+        await _client.TrySetAsync(name, new(stored.Bytes, corrected.ContentType), options, token).ConfigureAwait(false);
     }
 
     /// <param name="call">Gets the name of the entry in the store.</param>

@@ -17,7 +17,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
 
     /// <param name="options">Read once; later changes have no effect.</param>
     /// <param name="logger">Null: nothing is logged.</param>
-    /// <param name="time">Null: the system's clock.</param>
+    /// <param name="time">The clock of deadlines and retries, which must keep running; null: the system's.</param>
     /// <exception cref="ArgumentException">The options are not valid; the message says why.</exception>
     public HttpKeyValueClient(
         OrleansKvHttpOptions options, ILogger<HttpKeyValueClient>? logger = null, TimeProvider? time = null)
@@ -36,6 +36,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
 #pragma warning disable RS0030 // the default for a caller without a clock of its own
         _pool = new(options, logger ?? NullLogger.Instance, time ?? TimeProvider.System, random);
 #pragma warning restore RS0030
+        if (options is { CaFile: not null, CreateHandler: not null })
+            IgnoredOptions.Warn(this, "A client with CreateHandler", "CaFile", "Let your handler trust the CA.");
     }
 
     /// <inheritdoc/>
@@ -44,6 +46,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     internal KnownNodes View => _pool.View;
 
     ILogger IChangeClient.Logger => _pool.Logger;
+
+    TimeSpan? IChangeClient.Deadline => _options.Retry.Deadline;
 
     /// <inheritdoc/>
     public async Task<ReadResult> TryGetAsync(
@@ -101,6 +105,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     {
         var prepared = PreparedOperation.Of(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
+        IgnoredOptions.Check(this, prepared, deadline);
         if (prepared.Length == 0) return [];
         long? start = null;
         return await new BatchSender(SendPartAsync).ResultsAsync(prepared).ConfigureAwait(false);
@@ -109,8 +114,9 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         {
             var spent = start is { } first ? _pool.Time.GetElapsedTime(first) : TimeSpan.Zero;
             start ??= _pool.Time.GetTimestamp();
-            var left = (deadline ?? _options.Retry.Deadline) - spent;
-            return left > TimeSpan.Zero
+            var within = deadline ?? _options.Retry.Deadline;
+            var left = within - spent;
+            return left > RetryPolicy.ReserveOf(within)
                 ? SendAsync("batch", request, left, cancellationToken)
                 : Task.FromResult<RetryResult<KvReply>>(
                     new RetryResult<KvReply>.Unavailable(ClientBatch.TooLate, Unreached: false, OutOfTime: true));
@@ -122,6 +128,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         Transaction transaction, CancellationToken cancellationToken = default)
     {
         var prepared = new PreparedTransaction(transaction);
+        IgnoredOptions.Check(this, prepared.Then.Concat(prepared.Else), prepared.Deadline);
         var sending = SendAsync(
             PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken);
         return TransactionRequests.Read(prepared, await sending.ConfigureAwait(false));
@@ -164,6 +171,14 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     /// <summary>Closes the connections; operations in progress fail.</summary>
     public void Dispose() => _pool.Dispose();
 
+    /// <summary>Makes a read that takes a majority and that every token allows: that of the history policies.</summary>
+    /// <exception cref="KeyValueException">No majority answered in time, or the token is not valid.</exception>
+    internal async Task ProbeMajorityAsync(TimeSpan deadline, CancellationToken cancellation)
+    {
+        var request = new KvRequest(HttpMethod.Get, "/_/history/policies");
+        ReplyMap.Body(await SendAsync("get", request, deadline, cancellation).ConfigureAwait(false));
+    }
+
     Task<WriteResult> IChangeClient.ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation, cancellationToken);
 
@@ -188,6 +203,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     private async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken)
     {
         var prepared = operation.Prepare();
+        IgnoredOptions.Check(this, prepared);
         CheckMediaType(prepared.Change!.Value);
         var (row, request) = (prepared.Change.Operation, KeyRequests.Change(prepared));
         var sending = _pool.SendAsync(row.CallName, request, prepared.Deadline, cancellationToken, prepared.Key);

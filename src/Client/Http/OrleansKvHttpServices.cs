@@ -12,8 +12,8 @@ public static class OrleansKvHttpServices
     private static readonly string Unnamed = Options.Options.DefaultName;
 
     /// <summary>
-    /// Adds the client over HTTP as <see cref="IKeyValueClient"/>. Invalid options fail the start of the host. A
-    /// registered TimeProvider is used.
+    /// Adds the client over HTTP as <see cref="IKeyValueClient"/>. Invalid options fail the start of the host.
+    /// Deadlines and retries use real time, whichever TimeProvider is registered.
     /// </summary>
     public static IServiceCollection AddOrleansKvHttp(
         this IServiceCollection services, Action<OrleansKvHttpOptions> configure)
@@ -96,7 +96,7 @@ public static class OrleansKvHttpServices
     private static HttpKeyValueClient Make(IServiceProvider services, string name) => new(
         services.GetRequiredService<IOptionsMonitor<OrleansKvHttpOptions>>().Get(name),
         services.GetService<ILogger<HttpKeyValueClient>>(),
-        services.GetService<TimeProvider>());
+        RealClock.Time);
 }
 
 /// <summary>

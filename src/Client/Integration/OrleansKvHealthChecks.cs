@@ -44,10 +44,39 @@ internal sealed class StoreHealthCheck(IKeyValueClient client, TimeSpan deadline
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var read = await client.TryGetAsync(Key, new() { Deadline = deadline }, cancellationToken)
+        try
+        {
+            await ReadAsync(cancellationToken).ConfigureAwait(false);
+            return HealthCheckResult.Healthy("The store answers linearizable reads.");
+        }
+        catch (KeyValueException e)
+        {
+            return new(context.Registration.FailureStatus, $"The store does not answer reads: {e.Message}");
+        }
+    }
+
+    private async Task ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var read = await client.TryGetAsync(Key, new() { Deadline = deadline }, cancellation).ConfigureAwait(false);
+            read.OrThrow();
+        }
+        catch (RequestRefusedException e) when (e.Type == "forbidden")
+        {
+            // The token is valid, but limited to prefixes that the client does not know.
+            var probe = client is HttpKeyValueClient http
+                ? http.ProbeMajorityAsync(deadline, cancellation)
+                : CheckStatusAsync(cancellation);
+            await probe.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Asks a node whether it reaches a majority. A wrapper around the client offers nothing better.</summary>
+    private async Task CheckStatusAsync(CancellationToken cancellation)
+    {
+        var status = await client.GetStatusAsync(cancellation).WaitAsync(deadline, RealClock.Time, cancellation)
             .ConfigureAwait(false);
-        return read is ReadResult.Unavailable { Reason: var reason }
-            ? new(context.Registration.FailureStatus, $"The store does not answer reads: {reason}")
-            : HealthCheckResult.Healthy("The store answers linearizable reads.");
+        if (!status.Ready) throw new StoreUnavailableException(status.Problem ?? $"{status.Node} is not ready.");
     }
 }

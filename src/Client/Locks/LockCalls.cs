@@ -64,14 +64,15 @@ public static class LockCalls
     {
         ArgumentNullException.ThrowIfNull(work);
         options = LockOptions.Checked(options);
+        var caller = new CallerScheduler(options.TimeToLive);
         while (true)
         {
-            var lease = await CampaignAsync(client, name, options, cancellationToken).OnCallerScheduler();
-            await using var resigning = lease.ConfigureAwait(CallerScheduler.IsPresent);
+            var lease = await CampaignAsync(client, name, options, cancellationToken).ConfigureAwait(false);
+            await using var resigning = lease.ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellationToken);
             try
             {
-                await work(lease, stop.Token).OnCallerScheduler();
+                await caller.InvokeAsync(() => work(lease, stop.Token), stop.Token).Unwrap().ConfigureAwait(false);
                 if (!lease.Lost.IsCancellationRequested) return;
             }
             catch (Exception e) when (cancellationToken.IsCancellationRequested || lease.WasLost

@@ -18,7 +18,6 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>Renewals that may be too slow before an acquisition fails.</summary>
     private const int Confirmations = 3;
 
-    private readonly TimeProvider _time = options.TimeProvider;
 #pragma warning disable RS0030 // unique among all clients
     private readonly string _id = Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030
@@ -27,6 +26,15 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     /// <summary>A request of this claim has created the key, may have, or still may.</summary>
     private bool _mayExist;
+
+    /// <summary>
+    /// Gets the id and the clock of each claim, and returns the clock to use. Only the test cluster sets it: when it
+    /// advances the store's time, the leases of all clients in its process must age as well.
+    /// </summary>
+    public static Func<string, TimeProvider, TimeProvider>? WrapClock { get; set; }
+
+    /// <summary>The clock of this claim and of its lease. It is first read before the first request.</summary>
+    public TimeProvider Time => field ??= WrapClock?.Invoke(_id, options.TimeProvider) ?? options.TimeProvider;
 
     public long Token { get; private set; }
 
@@ -39,7 +47,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>The timestamp up to which the store does not let the lock expire, with a margin.</summary>
     public long Deadline => Volatile.Read(ref _deadline);
 
-    public TimeSpan Left => _time.GetElapsedTime(_time.GetTimestamp(), Deadline);
+    public TimeSpan Left => Time.GetElapsedTime(Time.GetTimestamp(), Deadline);
 
     /// <summary>Not cancelable: the caller must learn whether there is something to release.</summary>
     /// <returns>True if the lock is held, with at least half of its validity left.</returns>
@@ -69,7 +77,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
                 TimeToLive = options.TimeToLive,
                 Deadline = maxWait,
             };
-            var sent = _time.GetTimestamp();
+            var sent = Time.GetTimestamp();
             var result = await client.TrySetAsync(key, record.ToValue(), change, cancellation).ConfigureAwait(false);
             if (result is not WriteResult.ConditionFailed failed)
             {
@@ -91,8 +99,8 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>Deletes the key if it belongs to this claim. Never throws: the key expires in any case.</summary>
     public async Task ReleaseAsync()
     {
-        var start = _time.GetTimestamp();
-        while (_mayExist && _time.GetElapsedTime(start) < ReleaseTime)
+        var start = Time.GetTimestamp();
+        while (_mayExist && Time.GetElapsedTime(start) < ReleaseTime)
         {
             try
             {
@@ -100,7 +108,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
             }
             catch (KeyValueException e) when (IsOutage(e))
             {
-                await Task.Delay(Pause, _time).ConfigureAwait(false);
+                await Task.Delay(Pause, Time).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -115,7 +123,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     private async Task<bool> TryCreateAsync()
     {
-        var (mayHaveExisted, sent) = (_mayExist, _time.GetTimestamp());
+        var (mayHaveExisted, sent) = (_mayExist, Time.GetTimestamp());
         (_mayExist, _revision) = (true, 0);
         var result = await client.TrySetAsync(
             key, new LockRecord(options.Value, _id, null).ToValue(),
@@ -162,6 +170,6 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     private void Confirm(long revision, long sent)
     {
         _revision = revision;
-        Volatile.Write(ref _deadline, sent + (long)(options.Validity.TotalSeconds * _time.TimestampFrequency));
+        Volatile.Write(ref _deadline, sent + (long)(options.Validity.TotalSeconds * Time.TimestampFrequency));
     }
 }

@@ -41,7 +41,7 @@ public sealed class LockLease : IAsyncDisposable
         (_client, _keys, _claim, _options, _leavingQueue) = (client, keys, claim, options, leavingQueue);
         _timer = Time.CreateTimer(_ => CheckDeadline(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 #pragma warning disable RS0030 // another clock may not run in real time
-        if (Time == TimeProvider.System) _alarm = new(() => claim.Left, End);
+        if (options.TimeProvider == TimeProvider.System) _alarm = new(() => claim.Left, End);
 #pragma warning restore RS0030
         CheckDeadline();
         _ = KeepAsync();
@@ -82,7 +82,7 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>The lease was lost because its key was deleted or replaced, not because its time ran out.</summary>
     internal bool WasRemoved { get; private set; }
 
-    private TimeProvider Time => _options.TimeProvider;
+    private TimeProvider Time => _claim.Time;
 
     private TimeSpan Period => TimeSpan.FromTicks(Math.Min(_options.Validity.Ticks / 3, LongestPeriod.Ticks));
 

@@ -49,7 +49,10 @@ internal static class ReplyMap
     {
         200 => new ReadResult.Found(
             new(reply.Body, reply.ContentType ?? Value.Binary), reply.Revision ?? 0, reply.ExpiresAt,
-            Confirmed: reply.Revision is not null),
+            Confirmed: reply.Revision is not null)
+        {
+            StoreTime = reply.StoreTime,
+        },
         404 when ProblemText.TypeOf(reply.Body) != "reserved" => new ReadResult.Absent(),
         >= 500 => new ReadResult.Unavailable($"{reply}"),
         _ => throw ProblemText.Refusal(reply),

@@ -24,7 +24,25 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// <summary>Why each target failed. Most operations never need it.</summary>
     private Dictionary<string, string> Reasons => field ??= [];
 
+    /// <summary>The duration of the slowest failed attempt at each target.</summary>
+    private Dictionary<string, TimeSpan> Slowest => field ??= [];
+
     public void BeginRound() => RetryAfter = TimeSpan.Zero;
+
+    /// <summary>Records how long an attempt took that did not end the operation.</summary>
+    public void NoteDuration(string target, TimeSpan took)
+    {
+        if (took > Slowest.GetValueOrDefault(target)) Slowest[target] = took;
+    }
+
+    /// <summary>Whether the deadline might cut off another attempt, and so turn "not applied" into "unknown".</summary>
+    public bool IsTooLateFor(string target, TimeSpan left)
+    {
+        // A read has nothing to lose, and neither has a change whose outcome is unknown already.
+        if (!IsBegun || !operation.IsChange || _lost is not null) return false;
+        var needed = Slowest.GetValueOrDefault(target) + RetryPolicy.ReserveOf(Deadline);
+        return left < needed && left < policy.AttemptTimeout;
+    }
 
     /// <param name="isCut">
     /// The attempt had less time than usual, because the deadline was near. That it got no answer says less about the

@@ -72,14 +72,18 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         {
             foreach (var target in _suspected.Order(targets))
             {
-                var left = run.Deadline - time.GetElapsedTime(run.Start);
+                var name = target.ToString()!;
+                var began = time.GetTimestamp();
+                var left = run.Deadline - time.GetElapsedTime(run.Start, began);
                 if (left < (run.IsBegun ? MinAttemptTime : TimeSpan.Zero)) return run.GiveUp(outOfTime: true);
+                if (run.IsTooLateFor(name, left)) continue;
                 var maxWait = left < policy.AttemptTimeout ? left : policy.AttemptTimeout;
                 try
                 {
                     var end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     Note(operation, targets, target, end);
-                    if (run.Settle(target.ToString()!, end, isCut: maxWait == left) is { } ended) return ended;
+                    if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
+                    run.NoteDuration(name, time.GetElapsedTime(began));
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {

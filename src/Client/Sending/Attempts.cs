@@ -131,7 +131,8 @@ internal sealed class Attempts : IDisposable
             server, (int)response.StatusCode, body, ContentType(response.Content.Headers),
             AnswerOrigin.RevisionIn(response.Headers.ETag?.Tag), RetryAfter(response.Headers.RetryAfter))
         {
-            ExpiresAt = ExpiryOf(response),
+            ExpiresAt = TimeIn(response, "Expires-At"),
+            StoreTime = TimeIn(response, "Store-Time"),
             Received = response.Headers.NonValidated.TryGetValues("Idempotency-Received", out var at) ? $"{at}" : null,
             IsLast = response.Headers.ConnectionClose == true,
             IsMarked = AnswerOrigin.AreMarked(response.Headers),
@@ -193,10 +194,10 @@ internal sealed class Attempts : IDisposable
     private static string? ContentType(HttpContentHeaders headers) =>
         headers.NonValidated.TryGetValues("Content-Type", out var values) ? values.ToString() : null;
 
-    private static DateTimeOffset? ExpiryOf(HttpResponseMessage response) =>
-        response.Headers.TryGetValues("Expires-At", out var values)
-        && DateTimeOffset.TryParse(values.First(), null, out var expires)
-            ? expires
+    private static DateTimeOffset? TimeIn(HttpResponseMessage response, string header) =>
+        response.Headers.TryGetValues(header, out var values)
+        && DateTimeOffset.TryParse(values.First(), null, out var time)
+            ? time
             : null;
 
     private static bool NeverSent(HttpRequestException e) => e.HttpRequestError

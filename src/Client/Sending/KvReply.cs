@@ -7,6 +7,9 @@ internal sealed record KvReply(
 {
     public DateTimeOffset? ExpiresAt { get; init; }
 
+    /// <inheritdoc cref="ReadResult.Found.StoreTime"/>
+    public DateTimeOffset? StoreTime { get; init; }
+
     /// <summary>Whether it has a header that only nodes send.</summary>
     public bool IsMarked { get; init; }
 

@@ -45,8 +45,9 @@ public sealed class InsufficientStorageException(string reason)
     : KeyValueException($"The change was not applied: {reason}");
 
 /// <summary>
-/// The change may have taken effect, or may still. Read the key, or retry the change with the same
-/// idempotency key, before you treat it as failed.
+/// The change may have taken effect, or may still. A retry is safe if the change has a revision as its condition, or
+/// an idempotency key that you gave it. UpdateAsync and UpdateManyAsync have neither: a second call may apply its
+/// function again, unless the function recognizes its own earlier change.
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException($"The change may have taken effect, or may still: {reason}")

@@ -8,6 +8,9 @@ namespace OrleansKv;
 /// </summary>
 internal static class OutcomeTable
 {
+    /// <summary>Ends a node's answer about an unknown outcome.</summary>
+    public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
+
     /// <summary>The answer for a change that may be among those whose results the entry has dropped.</summary>
     public static readonly Unknown Forgotten =
         new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
@@ -73,7 +76,7 @@ internal static class OutcomeTable
     private static readonly OutcomeInfo OfUnknown = new(
         Wire: 5, Grain: 4, Status: 504, "outcome-unknown", Carries.Reason,
         "The change may or may not have taken effect",
-        o => o.Reason + " Retry it with the same Idempotency-Key, or read the key, to find out.",
+        o => o.Reason + RetryAdvice,
         o => new Unknown(o.Reason),
         (o, _) => new OutcomeUnknownException(o.Reason),
         Metric: "unknown");

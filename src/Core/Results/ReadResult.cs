@@ -13,7 +13,28 @@ public abstract record ReadResult
     /// <param name="ExpiresAt">When the key expires; null: never.</param>
     /// <param name="Confirmed">False for a local read: the entry may be stale, or may never have been chosen.</param>
     public sealed record Found(Value Value, long Revision, DateTimeOffset? ExpiresAt, bool Confirmed = true)
-        : ReadResult;
+        : ReadResult
+    {
+        /// <summary>
+        /// The time of the read by the clocks of the nodes, to compare with <see cref="ExpiresAt"/>. Null if the key
+        /// never expires, or the node does not say.
+        /// </summary>
+        internal DateTimeOffset? StoreTime { get; init; }
+
+        /// <summary>Whether both reads found the same, at whatever time.</summary>
+        public bool Equals(Found? other) => other is not null && Value == other.Value && Revision == other.Revision
+            && ExpiresAt == other.ExpiresAt && Confirmed == other.Confirmed;
+
+        /// <inheritdoc/>
+        public override int GetHashCode() => HashCode.Combine(Value, Revision, ExpiresAt, Confirmed);
+
+        /// <summary>Adds the <see cref="StoreTime"/>.</summary>
+        /// <param name="store">Shows 1970 until the node has measured the clocks of a majority.</param>
+        internal Found Dated(TimeProvider store) =>
+            ExpiresAt is not null && store.GetUtcNow() is var now && now > DateTimeOffset.UnixEpoch
+                ? this with { StoreTime = now }
+                : this;
+    }
 
     /// <summary>There is no such key.</summary>
     public sealed record Absent : ReadResult;

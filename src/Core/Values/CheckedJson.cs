@@ -19,11 +19,11 @@ internal static class CheckedJson
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Options = [];
 
     /// <exception cref="ArgumentException">Content would be lost; the message says what to do.</exception>
-    public static byte[] Serialize<T>(T value, JsonTypeInfo<T> type)
+    public static byte[] Serialize(object? value, JsonTypeInfo type)
     {
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(value, (JsonTypeInfo<T>)Types.GetValue(type, WithChecks));
+            return JsonSerializer.SerializeToUtf8Bytes(value, Types.GetValue(type, WithChecks));
         }
         catch (InvalidOperationException) when (type.OriginatingResolver is JsonSerializerContext)
         {

@@ -95,7 +95,11 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
         if (value is null && typeof(T) == typeof(Value))
             throw new ArgumentNullException(
                 nameof(value), "The Value is null, as that of a deleted key is. To delete a key, use DeleteAsync.");
-        return value as Value ?? OfJson(value, CheckedJson.Serialize(value, type));
+        if (value is Value given) return given;
+        var json = value is not null && Discriminators.Of(type) is { } derived
+            ? derived.Serialize(value)
+            : CheckedJson.Serialize(value, type);
+        return OfJson(value, json);
     }
 
     /// <summary>Whether both have equal bytes and the same media type.</summary>

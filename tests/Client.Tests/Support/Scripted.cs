@@ -43,6 +43,17 @@ internal sealed class Scripted : HttpMessageHandler
 
     public Scripted Then(Exception e) => Then((_, _) => throw e);
 
+    /// <summary>Answers with a node's 503 after some time.</summary>
+    public Scripted ThenRefuseAfter(TimeSpan time) => Then((_, cancellation) =>
+    {
+        Time.Advance(time);
+        cancellation.ThrowIfCancellationRequested();
+        return Task.FromResult(new HttpResponseMessage(HttpStatusCode.ServiceUnavailable)
+        {
+            Content = new StringContent("""{"type":"urn:orleanskv:scripted"}"""),
+        });
+    });
+
     /// <summary>Answers nothing until the client gives up.</summary>
     public Scripted ThenHang() => Then((_, cancellation) =>
     {

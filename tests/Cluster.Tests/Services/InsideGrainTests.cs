@@ -21,7 +21,7 @@ public sealed class InsideGrainTests(SiloCluster cluster) : SiloTest(cluster)
         var grain = application.Client.GetGrain<IApplicationGrain>(Cluster.NewKey());
 
         await grain.CallWithContextAsync();
-        Assert.Equal(Enumerable.Repeat(true, 7), await grain.RunCallbacksAsync());
+        Assert.Equal(Enumerable.Repeat(true, 13), await grain.RunCallbacksAsync());
         foreach (var (index, thrown) in StoreGrain.Failures().Index())
             AssertSame(thrown, await Record.ExceptionAsync(() => grain.ThrowAsync(index)));
     }

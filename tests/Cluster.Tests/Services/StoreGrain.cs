@@ -59,6 +59,8 @@ public sealed class StoreGrain(IKeyValueClient store, [FromKeyedServices("orlean
         var (grain, name, calls) = (TaskScheduler.Current, Name, new List<bool>());
         await store.UpdateAsync<int>(name, _ => Note());
         await store.UpdateManyAsync([name], draft => draft.Set(name, Note()));
+        store.UpdateAsync<int>(name, _ => Note()).GetAwaiter().GetResult();
+        store.UpdateManyAsync([name], draft => draft.Set(name, Note())).Wait();
         await store.RunWhileLeaderAsync(name, (_, _) => Task.FromResult(Note()));
         return [.. calls];
 
