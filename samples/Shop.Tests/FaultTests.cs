@@ -2,9 +2,13 @@ using System.Net;
 
 namespace Shop.Tests;
 
-/// <summary>The tests share one shop. Each has a tenant of its own, and repairs what it has broken.</summary>
-public sealed class FaultTests(RunningShop shop) : IClassFixture<RunningShop>
+/// <summary>The tests share one shop. Each has a tenant of its own, and its faults end with it.</summary>
+public sealed class FaultTests(RunningShop shop) : IClassFixture<RunningShop>, IAsyncLifetime
 {
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => shop.Store.EndFaultsAsync();
+
     [Fact]
     public async Task The_shop_sells_while_a_node_is_dead_and_the_node_catches_up()
     {
@@ -19,17 +23,31 @@ public sealed class FaultTests(RunningShop shop) : IClassFixture<RunningShop>
         Assert.Equal("7", await owner.GetLocalStringAsync("north/tea/stock"));
     }
 
-    [Fact]
-    public async Task An_order_that_is_repeated_after_an_unknown_outcome_is_sold_once()
+    [Theory]
+    [InlineData("south", true), InlineData("east", false)]
+    public async Task An_order_that_is_repeated_after_an_unknown_outcome_is_sold_once(string tenant, bool applied)
     {
-        await DeliverAsync("south", 10);
+        await DeliverAsync(tenant, 10);
 
-        shop.Store.LoseAnswers("south/tea/stock", int.MaxValue);
-        Assert.Equal(HttpStatusCode.GatewayTimeout, await OrderAsync("south", order: 1, count: 3));
+        shop.Store.MakeNextWriteUnknown($"{tenant}/tea/stock", applied);
+        Assert.Equal(HttpStatusCode.GatewayTimeout, await OrderAsync(tenant, order: 1, count: 3));
 
-        shop.Store.LoseAnswers("south/tea/stock", 0);
-        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync("south", order: 1, count: 3));
-        Assert.Equal("7", await shop.Http.GetStringAsync("south/products/tea"));
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(tenant, order: 1, count: 3));
+        Assert.Equal("7", await shop.Http.GetStringAsync($"{tenant}/products/tea"));
+    }
+
+    [Fact]
+    public async Task Of_two_orders_that_have_both_seen_the_last_item_only_one_gets_it()
+    {
+        await DeliverAsync("center", 1);
+
+        var held = shop.Store.HoldNextWrite("center/tea/stock");
+        var slow = OrderAsync("center", order: 1, count: 1);
+        await held.WaitUntilHeldAsync();
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync("center", order: 2, count: 1));
+
+        await held.ReleaseAsync();
+        Assert.Equal(HttpStatusCode.Conflict, await slow);
     }
 
     [Fact]

@@ -1,41 +1,36 @@
-using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Mvc.Testing;
 using Orleans.TestingHost;
 using OrleansKv.TestingHost;
 
 namespace Shop.Tests;
 
 /// <summary>The real service in front of three real nodes, all in this process.</summary>
-public sealed class RunningShop : IAsyncLifetime, IDisposable
+public sealed class RunningShop : WebApplicationFactory<Program>, IAsyncLifetime
 {
     private readonly TestClusterPortAllocator _ports = new();
-    private WebApplication _app = null!;
 
     public OrleansKvTestCluster Store { get; private set; } = null!;
 
-    public HttpClient Http { get; } = new();
+    public HttpClient Http { get; private set; } = null!;
 
     public async Task InitializeAsync()
     {
         Store = await OrleansKvTestCluster.StartAsync();
-        _app = ShopApp.Build(
-            $"--Gateways={string.Join(',', Store.Gateways)}",
-            $"--SiloPort={_ports.AllocateConsecutivePortPairs(1).Item1}",
-            "--Urls=http://127.0.0.1:0",
-            "--Logging:LogLevel:Default=None");
-        await _app.StartAsync();
-        Http.BaseAddress = new(_app.Urls.Single());
+        Http = CreateClient();
     }
 
-    public async Task DisposeAsync()
+    async Task IAsyncLifetime.DisposeAsync()
     {
-        await _app.StopAsync();
-        await _app.DisposeAsync();
+        await DisposeAsync();
         await Store.DisposeAsync();
+        _ports.Dispose();
     }
 
-    public void Dispose()
+    protected override void ConfigureWebHost(IWebHostBuilder builder)
     {
-        Http.Dispose();
-        _ports.Dispose();
+        foreach (var (i, gateway) in Store.Gateways.Index()) builder.UseSetting($"OrleansKv:Gateways:{i}", gateway);
+        builder.UseSetting("SiloPort", $"{_ports.AllocateConsecutivePortPairs(1).Item1}");
+        builder.UseSetting("Logging:LogLevel:Default", "None");
     }
 }

@@ -2,18 +2,17 @@ using OrleansKv;
 
 namespace Shop;
 
-/// <summary>Builds the service, for the program and for its tests.</summary>
+/// <summary>Builds the service. The addresses of the store are in appsettings.json.</summary>
 public static class ShopApp
 {
     public static WebApplication Build(params string[] args)
     {
         var builder = WebApplication.CreateSlimBuilder(args);
         var settings = builder.Configuration;
-        var gateways = settings.GetValue("Gateways", "127.0.0.1:3300,127.0.0.1:3301,127.0.0.1:3302").Split(',');
 
         // First the shop's own Orleans cluster, then the client of the store.
         builder.UseOrleans(silo => silo.UseLocalhostClustering(settings.GetValue("SiloPort", 11111), gatewayPort: 0));
-        builder.Services.AddOrleansKv(store => store.UseGateways(gateways), settings.GetSection("OrleansKv"));
+        builder.Services.AddOrleansKv(settings.GetSection("OrleansKv"));
 
         var app = builder.Build();
         var grains = app.Services.GetRequiredService<IGrainFactory>();

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -22,16 +24,17 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     private readonly IHost _clients;
     private int _isDisposed;
 
-    private OrleansKvTestCluster(NodeGroup group)
+    private OrleansKvTestCluster(NodeGroup group, JsonSerializerOptions? json)
     {
         _group = group;
         Nodes = [.. group.Nodes.Select(node => new OrleansKvTestNode(group, node))];
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddSingleton(group.Logs).AddSingleton<IHostLifetime, NullLifetime>();
-        builder.Services.AddOrleansKv(client => client.UseGateways([.. Gateways]));
+        builder.Services.AddOrleansKv(client => client.UseGateways([.. Gateways]), o => o.Json = json ?? o.Json);
         builder.Services.AddKeyedOrleansKvHttp(nameof(ClientOverHttp), o =>
         {
             foreach (var node in Nodes) o.Nodes.Add(node.Url.Authority);
+            o.Json = json ?? o.Json;
         });
         _clients = builder.Build();
     }
@@ -62,15 +65,54 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     public IGrainFactory Grains => _clients.Services.GetRequiredService<IGrainFactory>();
 
     /// <summary>How many answers <see cref="LoseAnswers"/> has dropped since the start.</summary>
-    public int LostAnswers => _group.Answers.Lost;
+    public int LostAnswers => _group.Faults.LostAnswers;
 
     /// <summary>Starts an empty cluster, and connects its clients.</summary>
     /// <param name="logs">Gets the lines of the nodes and the clients; null: nothing is logged.</param>
     public static Task<OrleansKvTestCluster> StartAsync(ILoggerFactory? logs = null) => StartAsync(new NodeGroup(logs));
 
+    /// <inheritdoc cref="StartAsync(ILoggerFactory?)"/>
+    /// <param name="json">The application's options, for the typed calls of the cluster's two clients.</param>
+    [OverloadResolutionPriority(-1)] // null means no logs
+    public static Task<OrleansKvTestCluster> StartAsync(JsonSerializerOptions json, ILoggerFactory? logs = null)
+    {
+        ArgumentNullException.ThrowIfNull(json);
+        return StartAsync(new NodeGroup(logs), json);
+    }
+
     /// <summary>The node that has the key's grain, as the running nodes that are not cut off see it.</summary>
     /// <exception cref="InvalidOperationException">There is no such node.</exception>
     public OrleansKvTestNode OwnerOf(string key) => Nodes[_group.OwnerOf(Key.Existing(key)).Number - 1];
+
+    /// <inheritdoc cref="OwnerOf(string)"/>
+    /// <param name="application">The Application option of the client that uses the key.</param>
+    public OrleansKvTestNode OwnerOf(string key, string application) =>
+        Nodes[_group.OwnerOf(OrleansKvTestNode.KeyOf(key, application)).Number - 1];
+
+    /// <summary>
+    /// Ends the next call that writes a key with an unknown outcome, whatever the client's retry policy. Later calls
+    /// work, also with the same idempotency key. It affects every client, and also batches and transactions.
+    /// </summary>
+    /// <param name="key">As the client names it, in any application; for a push, its prefix.</param>
+    /// <param name="applied">
+    /// True: the fault waits for a write that commits. False: the next write never reaches the store.
+    /// </param>
+    public void MakeNextWriteUnknown(string key, bool applied)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        _group.Faults.MakeUnknown(key, applied);
+    }
+
+    /// <summary>
+    /// Keeps the next write of a key from the store until the test releases it, as a slow network would. Reads and
+    /// other writes of the key pass it. The writer's timeouts keep running, so release it within five seconds.
+    /// </summary>
+    /// <param name="key">As the client names it, in any application; for a push, its prefix.</param>
+    public HeldWrite HoldNextWrite(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return new(_group.Faults.Hold(key));
+    }
 
     /// <summary>
     /// Drops the answers to the next successful writes of a key, after they were committed. It affects every client,
@@ -86,8 +128,27 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        _group.Answers.Lose(key, count);
+        _group.Faults.LoseAnswers(key, count);
     }
+
+    /// <summary>
+    /// Moves the store's time ahead, and returns when the keys that are due have expired. It first waits for the writes
+    /// in flight, except for held ones. The leases that this process holds on the cluster's locks age as well, as if
+    /// their holders had been paused.
+    /// </summary>
+    /// <param name="time">0 or more; at most 100 years in all calls together.</param>
+    public Task AdvanceTimeAsync(TimeSpan time)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(time, Limits.TimeToLive - _group.Faults.Clock.Lead);
+        return _group.AdvanceTimeAsync(time);
+    }
+
+    /// <summary>
+    /// Prepares a shared cluster for the next test: restarts and heals all nodes that need it, releases held writes,
+    /// and cancels lost answers and unknown outcomes. The keys and the store's time stay as they are.
+    /// </summary>
+    public Task EndFaultsAsync() => _group.EndFaultsAsync();
 
     /// <summary>Waits until the disks of all running nodes hold the same keys, values and revisions.</summary>
     /// <exception cref="TimeoutException">They do not; the message names a key that differs.</exception>
@@ -106,9 +167,10 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     }
 
     /// <remarks>The nodes must not run in the synchronization context of a test framework.</remarks>
-    internal static Task<OrleansKvTestCluster> StartAsync(NodeGroup group) => Task.Run(async () =>
+    internal static Task<OrleansKvTestCluster> StartAsync(
+        NodeGroup group, JsonSerializerOptions? json = null) => Task.Run(async () =>
     {
-        var cluster = new OrleansKvTestCluster(group);
+        var cluster = new OrleansKvTestCluster(group, json);
         try
         {
             await group.StartAsync();

@@ -46,13 +46,29 @@ public sealed class OrleansKvTestNode
     /// <summary>Reads a value as text from this node's own replica, which may be behind the others.</summary>
     /// <returns>Null if the replica has no such key.</returns>
     /// <exception cref="InvalidOperationException">The node is not running.</exception>
-    public async Task<string?> GetLocalStringAsync(string key)
-    {
-        var read = await _node.Host.Store.GetAsync(Key.Existing(key), Consistency.Local, CancellationToken.None)
-            .ConfigureAwait(false);
-        return read.OrThrow() is { } found ? Encoding.UTF8.GetString(found.Value.Bytes.Span) : null;
-    }
+    public async Task<string?> GetLocalStringAsync(string key) =>
+        await ReadLocalAsync(Key.Existing(key)).ConfigureAwait(false);
+
+    /// <inheritdoc cref="GetLocalStringAsync(string)"/>
+    /// <param name="application">The Application option of the client that wrote the key.</param>
+    public async Task<string?> GetLocalStringAsync(string key, string application) =>
+        await ReadLocalAsync(KeyOf(key, application)).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public override string ToString() => Name;
+
+    /// <summary>The name under which the nodes store a key of an application.</summary>
+    internal static Key KeyOf(string key, string application)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        if (!Applications.IsName(application)) throw new ArgumentException(Applications.NameRule, nameof(application));
+        return Applications.Stored(application, Key.From(key, nameof(key)));
+    }
+
+    private async Task<string?> ReadLocalAsync(Key key)
+    {
+        var read = await _node.Host.Store.GetAsync(key, Consistency.Local, CancellationToken.None)
+            .ConfigureAwait(false);
+        return read.OrThrow() is { } found ? Encoding.UTF8.GetString(found.Value.Bytes.Span) : null;
+    }
 }

@@ -1,7 +1,10 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Client;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.TestingHost.Faults;
 
 namespace OrleansKv.TestingHost.Nodes;
 
@@ -24,7 +27,7 @@ internal sealed class NodeGroup : IAsyncDisposable
         Nodes = [.. addresses.Keys.Order().Select(id => new TestNode(id, addresses, $"{_folder}/{id}", Logs)
         {
             Network = _network,
-            Answers = Answers,
+            Faults = Faults,
         })];
     }
 
@@ -34,7 +37,7 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     public TestSilos Silos { get; }
 
-    public AnswerLoss Answers { get; } = new();
+    public WriteFaults Faults { get; } = new();
 
     private IEnumerable<TestNode> Running => Nodes.Where(node => node.HasReplica);
 
@@ -47,8 +50,14 @@ internal sealed class NodeGroup : IAsyncDisposable
         foreach (var node in Nodes) await Silos.StartAsync(node);
     });
 
-    public Task EndAsync(TestNode node, bool isOrderly) =>
-        ChangeAsync(() => isOrderly ? StopAsync(node) : KillAsync(node));
+    public Task EndAsync(TestNode node, bool isOrderly) => ChangeAsync(async () =>
+    {
+        await (isOrderly ? StopAsync(node) : KillAsync(node));
+        // A client that has yet to notice would lose its next call there. If the retry then fails its condition, the
+        // outcome is unknown.
+        var gateway = IPEndPoint.Parse(node.Address.Gateway!);
+        await Waits.UntilAsync(() => GatewayWatch.IsInUse(gateway) ? $"the clients to leave {node.Id}" : null);
+    });
 
     public Task RestartAsync(TestNode node) => ChangeAsync(async () =>
     {
@@ -64,6 +73,22 @@ internal sealed class NodeGroup : IAsyncDisposable
         return Task.CompletedTask;
     });
 
+    public Task AdvanceTimeAsync(TimeSpan time) => ChangeAsync(() =>
+    {
+        TestNode[] serving = Connected.Count() >= Quorum.MajorityOf(Count) ? [.. Connected] : [];
+        return TimeJump.RunAsync(Faults.Clock, time, serving);
+    });
+
+    public Task EndFaultsAsync() => ChangeAsync(async () =>
+    {
+        var released = Faults.ClearAsync();
+        foreach (var node in Nodes) _network.SetCutOff(node.Id, false);
+        // All replicas come first: one alone would wait for another that is down.
+        foreach (var node in Nodes.Where(node => !node.HasReplica)) await node.StartReplicaAsync();
+        foreach (var node in Nodes.Where(node => node.Silo is null)) await Silos.StartAsync(node);
+        await Waits.ForAsync("the held writes to end", released);
+    });
+
     public Task AgreeAsync() => ChangeAsync(() => Waits.UntilAsync(() => ReplicaComparison.Difference([.. Running])));
 
     public NodeId OwnerOf(Key key) => Connected.FirstOrDefault()?.Host.Owners.OwnerOf(key)
@@ -72,6 +97,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _turn.WaitAsync();
+        _ = Faults.ClearAsync(); // a held request would delay the end of its node
         foreach (var node in Nodes) await KillAsync(node).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Silos.DisposeAsync();
         Directory.Delete(_folder, recursive: true);

@@ -32,7 +32,7 @@ internal static class ReplicaComparison
             ? entry
             : null;
 
-    private static IEnumerable<Key> KeysOf(IAcceptorStore disk)
+    public static IEnumerable<Key> KeysOf(IAcceptorStore disk)
     {
         for (var page = disk.Changes(0, PageKeys); page.Count > 0; page = disk.Changes(page[^1].Change, PageKeys))
             foreach (var changed in page)

@@ -10,6 +10,7 @@ using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Storage;
+using OrleansKv.TestingHost.Faults;
 
 namespace OrleansKv.TestingHost.Nodes;
 
@@ -27,7 +28,7 @@ internal sealed class TestNode(
 
     public PeerNetwork Network { get; init; } = new();
 
-    public AnswerLoss Answers { get; init; } = new();
+    public WriteFaults Faults { get; init; } = new();
 
     /// <summary>
     /// Faults break connections, so operations need no short timeout. The suspicion stays short, because a node that
@@ -67,7 +68,7 @@ internal sealed class TestNode(
     public async Task StartReplicaAsync()
     {
         Failure = null;
-        _clock = new(Time);
+        _clock = new(Time, Faults.Clock);
         var timing = Timing with { IdlePing = Timing.Ping }; // peers learn of each other by pings
         var options = new NodeOptions(id, folder, nodes, timing, new(CacheMiB: DiskOptions.SmallestCache));
         var setup = new NodeSetup(options, logs, logs.CreateLogger("OrleansKv.Node"), _clock, e => Failure ??= e)
@@ -78,7 +79,7 @@ internal sealed class TestNode(
         // Without the file that reserves space on a node's disk.
         var node = _running = await HostedNode.OpenAsync(
             setup, () => Task.FromResult<(IAcceptorStore, string?)>((RocksStore.Open(folder, id), null)));
-        node.Http!.Builder.Services.AddSingleton<IStartupFilter>(Answers);
+        node.Http!.Builder.Services.AddSingleton<IStartupFilter>(new HttpFaults(Faults));
         var view = new SiloView(this, node, nodes);
         _view = view;
         await node.StartAsync(view, measure: () => { }, CancellationToken.None);
@@ -102,10 +103,12 @@ internal sealed class TestNode(
 
     private InvalidOperationException NotRunning() => new($"The node {id} is not running: call RestartAsync first.");
 
-    /// <summary>The monotonic clock of one start of the node.</summary>
-    private sealed class LifeClock(TimeProvider time) : TimeProvider
+    /// <summary>The clock of one start of the node: a monotonic one of its own, and the cluster's time of day.</summary>
+    private sealed class LifeClock(TimeProvider time, ClusterClock cluster) : TimeProvider
     {
         private long _skipped;
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + cluster.Lead;
 
         public override long GetTimestamp() => time.GetTimestamp() + Volatile.Read(ref _skipped);
 

@@ -7,6 +7,7 @@ using Orleans.TestingHost;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Network;
+using OrleansKv.TestingHost.Faults;
 
 namespace OrleansKv.TestingHost.Nodes;
 
@@ -80,7 +81,8 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
             o.SiloPort = IPEndPoint.Parse(node.Address.Silo!).Port;
             o.GatewayPort = IPEndPoint.Parse(node.Address.Gateway!).Port;
         });
-        silo.AddOrleansKvGrains(node.Host, node.Engine, node.View, this).AddIncomingGrainCallFilter(node.Answers);
+        silo.AddOrleansKvGrains(node.Host, node.Engine, node.View, this);
+        silo.AddIncomingGrainCallFilter(new GatewayFaults(node.Faults));
         Configure?.Invoke(node, silo);
     }
 }

@@ -242,7 +242,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     {
         var (store, key) = (Cluster.Store, Cluster.NewKey());
         await store.Client.SetStringAsync(key, "before");
-        // It makes one attempt. A last retry can be cut off by the deadline, and then its outcome is unknown.
+        // It makes one attempt, so that the test need not wait for a deadline.
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddOrleansKv(
             orleans => orleans.UseGateways([.. store.Gateways]),

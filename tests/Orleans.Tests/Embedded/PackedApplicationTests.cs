@@ -129,7 +129,7 @@ public sealed class PackedApplicationTests
             </Project>
             """);
 
-        Assert.Matches("Failed: +0, Passed: +3,", await OkAsync("test", folder["Shop.Tests"]));
+        Assert.Matches("Failed: +0, Passed: +5,", await OkAsync("test", folder["Shop.Tests"]));
     }
 
     [LongFact]

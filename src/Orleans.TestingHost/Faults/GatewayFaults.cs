@@ -1,0 +1,53 @@
+using OrleansKv.Grains;
+
+namespace OrleansKv.TestingHost.Faults;
+
+/// <summary>Passes the writes that arrive at a node's gateway through the <see cref="WriteFaults"/>.</summary>
+internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilter
+{
+    public async Task Invoke(IIncomingGrainCallContext context)
+    {
+        if (Find(context) is not { Keys.Length: > 0 } write)
+        {
+            await context.Invoke();
+            return;
+        }
+        var delivery = await faults.RunAsync(write, () => ServeAsync(context, write));
+        // The client gets the exception that it would get without an answer, only sooner.
+        if (delivery == Delivery.Nothing) throw new TimeoutException("The test has dropped the answer.");
+        if (delivery == Delivery.Refusal) throw new ArgumentException(WriteFaults.RefusalText);
+    }
+
+    /// <returns>Null for any other call.</returns>
+    private static IncomingWrite? Find(IIncomingGrainCallContext call) => (Argument(call, 0), Argument(call, 1)) switch
+    {
+        (string key, KeyChange change) => WriteOf(key, change),
+        (KeyChange change, _) => WriteOf($"{call.TargetId.Key}", change),
+        (TransactionCall given, _) =>
+            new(KeysOf(given.Then.Concat(given.Else)), given.IdempotencyKey, IsRetry: given.Age > TimeSpan.Zero),
+        _ => null,
+    };
+
+    private static IncomingWrite WriteOf(string key, KeyChange change) =>
+        new([key], $"{change.IdHigh}-{change.IdLow}", IsRetry: change.Age > 0, change.Value);
+
+    private static async Task<ServedWrite> ServeAsync(IIncomingGrainCallContext call, IncomingWrite write)
+    {
+        var transaction = Argument(call, 0) as TransactionCall;
+        await call.Invoke();
+        var changed = (call.Response is { Exception: null } answer ? answer.Result : null) switch
+        {
+            KeyWrite { Kind: WriteKind.Committed } => write.Keys,
+            TransactionReply { Outcome.Kind: WriteKind.Committed } reply =>
+                KeysOf(reply.Succeeded ? transaction!.Then : transaction!.Else),
+            _ => [],
+        };
+        return new(changed, changed);
+    }
+
+    private static object? Argument(IIncomingGrainCallContext call, int index) =>
+        index < call.Request.GetArgumentCount() ? call.Request.GetArgument(index) : null;
+
+    private static string[] KeysOf(IEnumerable<TransactionStep> steps) =>
+        [.. steps.Where(step => step.Change is not null).Select(step => step.Key)];
+}
