@@ -11,8 +11,8 @@ namespace OrleansKv;
 
 /// <summary>
 /// Writes and reads a derived type, or a collection of one, with the discriminator that its base type gives it. The
-/// serializer does that only if the declared type is the base, but <c>SetAsync(key, new Vip())</c> infers Vip. Without
-/// the discriminator, a reader of the base type would lose the members of Vip.
+/// serializer does that only if the declared type is the base, but <c>SetAsync(key, new Dog())</c> infers Dog. Without
+/// the discriminator, a reader of the base type would lose the members of Dog.
 /// </summary>
 /// <remarks>
 /// The JSON is edited afterward, because a program that is compiled ahead of time cannot make further contracts.

@@ -86,19 +86,21 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         _folder.Dispose();
     }
 
+    public HttpKeyValueClient NewHttpClient(string token)
+    {
+        var retry = new RetryPolicy { RefusedPatience = Poll.Patience }; // a cold TLS handshake may time out
+        return new(new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false, Retry = retry });
+    }
+
     /// <param name="name">One of <see cref="Door.Names"/>.</param>
     /// <param name="token">Of no use at the doors inside Orleans.</param>
     public Door Open(string name, string token = Admin)
     {
         if (_doors.TryGetValue((name, token), out var open)) return open;
         var isBatch = name.EndsWith("batch", StringComparison.Ordinal);
-        var retry = new RetryPolicy { RefusedPatience = Poll.Patience }; // a cold TLS handshake may time out
         return _doors[(name, token)] = name.Split(' ')[0] switch
         {
-            "HTTP" => new ClientDoor(
-                new HttpKeyValueClient(
-                    new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false, Retry = retry }),
-                isBatch),
+            "HTTP" => new ClientDoor(NewHttpClient(token), isBatch),
             "Orleans" => new ClientDoor(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
             "embedded" => new ClientDoor(
                 new LocalClient(this, "shop", NullLogger.Instance, TimeProvider.System, new(1)), isBatch)

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OrleansKv.Client;
 using static OrleansKv.Client.BatchOperation;
 
@@ -124,6 +126,16 @@ public sealed class DoorTests(DoorNode node)
             Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Set(key, Text))));
         foreach (var key in new[] { "_/tokens", "_/apps/shop/k" })
             Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Get(key))));
+    }
+
+    [Theory]
+    [InlineData(DoorNode.Limited, HealthStatus.Healthy), InlineData("revoked", HealthStatus.Unhealthy)]
+    public async Task The_health_check_of_a_client_needs_only_a_valid_token(string token, HealthStatus expected)
+    {
+        using var client = node.NewHttpClient(token);
+        var check = new StoreHealthCheck(client, Poll.Patience);
+        var result = await check.CheckHealthAsync(new() { Registration = new("store", check, null, null) });
+        Assert.Equal(expected, result.Status);
     }
 
     [Theory, MemberData(nameof(Doors))]
