@@ -82,7 +82,7 @@ public sealed record StoreOptions
     /// for a full disk gets room only by that. The largest part are four files of rows from memory that are merged with
     /// the first level. With a small reserve on a large disk they are larger, or there would be too many files.
     /// </summary>
-    /// <remarks>Logs and unmerged files count against a quota, so each gets only a small share of it.</remarks>
+    /// <remarks>Logs and new files count against a quota, so each gets only a small share of it.</remarks>
     internal StoreOptions On(long diskBytes)
     {
         var usual = Math.Min(UsualReserve, Default.ReserveOn(diskBytes));

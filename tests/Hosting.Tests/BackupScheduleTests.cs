@@ -94,7 +94,7 @@ public sealed class BackupScheduleTests : IDisposable
 
         async Task WriteAndClearAsync(BackupWriter to)
         {
-            await _engine.BackupAsync(new(Grant.Everything("the backup schedule"), DoorRules.Default), to, Cluster, true, default);
+            await _engine.BackupAsync(new(Grant.Everything("a test"), DoorRules.Default), to, Cluster, true, default);
             await _store.ClearAsync(0, default);
         }
     }
