@@ -49,6 +49,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
     private TaskCompletionSource? _wakeup;
     private int _window = RedisLimits.FirstWindow;
     private int _running;
+    private long _admitted;
     private int _unsent;
     private long _bytes;
     private bool _isBusy;
@@ -76,6 +77,12 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
 
     public Task WaitForAllAsync() => _running == 0 ? Task.CompletedTask : EndBatchAndWaitAsync(() => _running == 0);
 
+    /// <inheritdoc cref="RedisSession.IdleMark"/>
+    public long? IdleMark()
+    {
+        lock (_gate) return _running == 0 ? _admitted : null;
+    }
+
     /// <summary>Takes what a command needs from the budgets of the node; <see cref="Start"/> must follow.</summary>
     public bool TryAdmit(long bytes)
     {
@@ -88,6 +95,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
                 return false;
             }
             _running++;
+            _admitted++;
             return true;
         }
     }

@@ -32,7 +32,7 @@ internal sealed class RespConnection : IDisposable
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
         _parser = new(Limits.ValueBytes, node.Limits.MaxBatchBytes);
         _pipeline = new(node, node.Hosting.Activity(connection));
-        _session = new(connection, node, _pipeline, Close);
+        _session = new(connection, node, _pipeline, Close, _pipeline.IdleMark);
     }
 
     public async Task RunAsync()

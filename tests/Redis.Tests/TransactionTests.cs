@@ -13,6 +13,18 @@ public sealed class TransactionTests : RespTest
     public TransactionTests() => _store = new(_time) { BeforeTransaction = plan => Noted(plan, null) };
 
     [Theory]
+    [InlineData("FLUSHDB", "*1 +PONG")]
+    [InlineData("SET k 1,FLUSHDB", "*-1"), InlineData("FLUSHDB,SET k 1,DEL k", "*-1")]
+    public async Task A_flush_by_another_client_does_not_change_an_absent_key(string others, string expected)
+    {
+        var node = await StartAsync();
+        var watcher = await ConnectAsync(node);
+        await watcher.AskAsync("SET k 1", "DEL k", "WATCH k", "MULTI", "PING");
+        await (await ConnectAsync(node)).AskAsync(others.Split(','));
+        Assert.Equal(expected, await watcher.AskAsync("EXEC"));
+    }
+
+    [Theory]
     [InlineData("PING", "slow")]
     [InlineData("CLIENT ORDER KEY", "slow b")]
     public async Task A_command_waits_for_the_one_before_it_unless_the_connection_says_otherwise(

@@ -16,7 +16,8 @@ internal interface IPushes
 
 /// <summary>The state of one connection. Its settings change only through commands that run alone.</summary>
 /// <param name="close">Reads no further request.</param>
-internal sealed class RedisSession(ConnectionContext connection, RedisNode node, IPushes pushes, Action close)
+internal sealed class RedisSession(
+    ConnectionContext connection, RedisNode node, IPushes pushes, Action close, Func<long?> idleMark)
 {
     private const string DefaultUser = "default";
 
@@ -46,6 +47,9 @@ internal sealed class RedisSession(ConnectionContext connection, RedisNode node,
     public bool IsAnonymous => WithoutToken is null && _login is null;
 
     private Caller? WithoutToken => node.Engine.Access.Trusts(_certified) ? _withoutToken : null;
+
+    /// <summary>Null while a command runs. Two equal marks show that none ran in between.</summary>
+    public long? IdleMark => idleMark();
 
     public bool IsResp3 { get; set; }
 

@@ -87,7 +87,7 @@ internal static class KeyCommands
             try
             {
                 if (caller.Application is not null) await ScanCommands.DeleteAllAsync(call, caller);
-                else CommandException.Checked(await call.Node.Engine.ClearAsync(caller, 0, CancellationToken.None));
+                else await AbsentWatches.ClearAsync(call, caller);
             }
             catch (CommandException e) when (caller.Application is not null && e.Kind != ErrorKind.Final)
             {

@@ -1,12 +1,15 @@
+using System.Collections.Immutable;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
+/// <summary>A key as it was when WATCH read it.</summary>
+/// <param name="Since">The timestamp before that read.</param>
+internal readonly record struct WatchedKey(KeyVersion Version, long Since, bool IsAbsent);
+
 /// <summary>What an EXEC carries out.</summary>
-/// <param name="Watched">As they were when WATCH read them, and the timestamp before that.</param>
 /// <param name="Bytes">The size of the requests.</param>
-internal sealed record QueuedCommands(
-    List<RedisCall> Calls, Dictionary<Key, (KeyVersion Version, long Since)> Watched, long Bytes)
+internal sealed record QueuedCommands(List<RedisCall> Calls, ImmutableDictionary<Key, WatchedKey> Watched, long Bytes)
 {
     public Key[] Keys { get; } = [.. Calls.SelectMany(call => call.Keys).Union(Watched.Keys)];
 
@@ -15,7 +18,7 @@ internal sealed record QueuedCommands(
 
 /// <summary>
 /// The open MULTI and the watched keys of a connection. Nothing is locked before EXEC. Only the reader of the
-/// connection, and commands that it waits for, use it.
+/// connection, and commands that it waits for, use it, except for <see cref="AbsentWatches"/>.
 /// </summary>
 internal sealed class TransactionState(RedisNode node)
 {
@@ -37,7 +40,7 @@ internal sealed class TransactionState(RedisNode node)
     /// <summary>Null outside of MULTI.</summary>
     private List<RedisCall>? _queued;
 
-    private Dictionary<Key, (KeyVersion Version, long Since)> _watched = [];
+    private ImmutableDictionary<Key, WatchedKey> _watched = [];
     private int _watchedIn;
     private long _bytes;
 
@@ -46,6 +49,11 @@ internal sealed class TransactionState(RedisNode node)
 
     /// <summary>A WATCH has failed. A client may have sent its transaction before it reads that.</summary>
     private bool _isBlind;
+
+    public ImmutableDictionary<Key, WatchedKey> Watched => Volatile.Read(ref _watched);
+
+    /// <summary>The database of the watched keys. Read it after <see cref="Watched"/>.</summary>
+    public int WatchedIn => _watchedIn;
 
     private static CommandException OtherDatabase =>
         CommandException.NotSupported("WATCH in another database", Databases.AreApart);
@@ -104,6 +112,10 @@ internal sealed class TransactionState(RedisNode node)
         _isDoomed = _queued is not null;
     }
 
+    /// <summary>Replaces the watched keys from another thread, unless the connection has changed them.</summary>
+    public void Replace(ImmutableDictionary<Key, WatchedKey> seen, ImmutableDictionary<Key, WatchedKey> next) =>
+        Interlocked.CompareExchange(ref _watched, next, seen);
+
     public void End()
     {
         node.Admission.Return(_bytes);
@@ -140,8 +152,8 @@ internal sealed class TransactionState(RedisNode node)
                 && call.Node.Time.GetElapsedTime(watched.Since) >= call.Node.Engine.Grace / 2));
     }
 
-    private static async Task<KeyVersion> VersionAsync(RedisCall call, Key key) =>
-        CommandException.Checked(await call.Node.Engine.ReadTogetherAsync(call.Caller, [key], default))[0].Version;
+    private static async Task<KeyState> ReadAsync(RedisCall call, Key key) =>
+        CommandException.Checked(await call.Node.Engine.ReadTogetherAsync(call.Caller, [key], default))[0];
 
     private void Prepare(RedisCall exec, List<RedisCall> queued)
     {
@@ -162,11 +174,12 @@ internal sealed class TransactionState(RedisNode node)
             throw CommandException.NotSupported(
                 $"WATCH of more than {Limits.LargeTransactionKeys} keys", "split the transaction");
         var since = node.Time.GetTimestamp();
+        _watchedIn = call.Session.Database;
         // One by one: they need not be of one instant, and together they might be too large, or take locks.
         foreach (var some in keys.Chunk(RedisLimits.ParallelKeys))
-            foreach (var (key, version) in some.Zip(await Task.WhenAll(some.Select(key => VersionAsync(call, key)))))
-                _watched[key] = (version, since);
-        (_watchedIn, _isBlind) = (call.Session.Database, wasBlind);
+            foreach (var (key, state) in some.Zip(await Task.WhenAll(some.Select(key => ReadAsync(call, key)))))
+                _watched = _watched.SetItem(key, new(state.Version, since, IsAbsent: state.Value is null));
+        _isBlind = wasBlind;
         return RespReply.Ok;
     }
 }
