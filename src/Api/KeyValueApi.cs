@@ -95,8 +95,7 @@ internal static class ServerLimits
         var limits = kestrel.Limits;
         kestrel.AddServerHeader = false;
         limits.MaxRequestHeadersTotalSize = given.MaxHeaderBytes;
-        // A key of 1 KiB is 3 KiB percent-encoded; the request line needs no separate limit.
-        limits.MaxRequestLineSize = Math.Min(limits.MaxRequestLineSize, given.MaxHeaderBytes);
+        limits.MaxRequestLineSize = ApiLimits.RequestLineBytes;
         limits.RequestHeadersTimeout = TimeSpan.FromSeconds(given.HeaderSeconds);
         limits.MinRequestBodyDataRate = new(given.MinBytesPerSecond, Grace);
         limits.MinResponseDataRate = new(given.MinBytesPerSecond, Grace);

@@ -11,6 +11,12 @@ internal static class ApiLimits
     /// <summary>Longest decoded query value, in bytes: a cursor has up to two keys in base64.</summary>
     public const int QueryValueBytes = 2 * ((Limits.KeyBytes * 4 / 3) + 2);
 
+    /// <summary>
+    /// Longest first line of a request, in bytes. A range has three keys, which percent-encoding makes three times as
+    /// long, and a cursor: about 12 KiB. It is no option, since a lower one would refuse the node's own cursors.
+    /// </summary>
+    public const int RequestLineBytes = 16 * Limits.KeyBytes;
+
     /// <summary>Keys in a page of a listing if the client gives no limit.</summary>
     public const int DefaultPageKeys = 100;
 

@@ -31,7 +31,7 @@ public sealed class LimitOptions
     [OptionRange(1024, 64 * 1024 * 1024, "bytes")]
     public int MaxBatchAnswerBytes { get; set; } = 8 * 1024 * 1024;
 
-    /// <summary>All headers of a request and its first line, in bytes: a key in them is encoded.</summary>
+    /// <summary>All headers of a request, in bytes: a key in them is encoded.</summary>
     [OptionRange(4096, 1024 * 1024, "bytes")]
     public int MaxHeaderBytes { get; set; } = 32 * 1024;
 
