@@ -87,7 +87,7 @@ internal static class App
     {
         var named = parsed.CommandResult.Command;
         if (named is RootCommand && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
-            return $"'{word}' is not a command: {ForeignCommands.OneShot(word) ?? "'kv --help' lists them"}.";
+            return $"'{word}' is not a command: {Suggestion(named, parsed.UnmatchedTokens)}.";
         // The rest of a connection string that lacks its quotes.
         if (parsed.UnmatchedTokens.Any(token => token.Contains("password=", StringComparison.OrdinalIgnoreCase))
             && parsed.Tokens.Any(token => token.Value == "--membership"))
@@ -95,6 +95,21 @@ internal static class App
         // A missing argument is reported once for each place that requires it.
         var problem = string.Join(" ", parsed.Errors.Select(e => Plain(e.Message)).Distinct());
         return $"{problem} '{StrayOptions.PathOf(named)} --help' has the details.";
+    }
+
+    /// <summary>Finds the command for a word of another store, or for one that lacks its group.</summary>
+    private static string Suggestion(Command root, IReadOnlyList<string> words)
+    {
+        var word = words[0].ToLowerInvariant();
+        string[] groups =
+            [.. root.Subcommands.Where(group => group.Subcommands.Any(sub => sub.Name == word)).Select(g => g.Name)];
+        // "stop B" is about one node, although "stop" alone means 'kv down'.
+        if (groups.Contains("server") && words is [_, var node] && (NodeId.TryParse(node, out _) || node == "all"))
+            return $"use 'kv server {word} {node}'";
+        if (ForeignCommands.OneShot(word) is { } known) return known;
+        return groups.Length > 0
+            ? "use " + string.Join(" or ", groups.Select(group => $"'kv {group} {word}'"))
+            : "'kv --help' lists them";
     }
 
     /// <summary>The parser quotes the words that it cannot place, such as a server's URL with a password.</summary>

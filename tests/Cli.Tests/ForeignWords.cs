@@ -16,6 +16,9 @@ public class ForeignWords
     [InlineData("'dump' is not a command: use 'kv export FILE'.", "dump")]
     [InlineData("'snapshot' is not a command: use 'kv backup FILE'.", "snapshot")]
     [InlineData("'start' is not a command: use 'kv up'.", "start")]
+    [InlineData("'kill' is not a command: use 'kv server kill B'.", "kill", "B")]
+    [InlineData("'stop' is not a command: use 'kv server stop B'.", "stop", "B")]
+    [InlineData("'revoke' is not a command: use 'kv token revoke'.", "revoke", "web")]
     [InlineData("'setex' is not a command: use 'kv set key value', with --ttl and a number of seconds, "
         + "such as 1.5.", "setex", "k", "1", "v")]
     [InlineData("'quit' is not a command: it works only at the prompt, which 'kv' alone opens.", "quit")]

@@ -37,6 +37,7 @@ internal static class ForeignCommands
         ["UP"] = "up",
         ["DOWN"] = "down",
         ["SERVER"] = "server",
+        ["KILL"] = "server kill NODE",
         ["IMPORT"] = "import FILE",
         ["EXPORT"] = "export FILE",
         ["BACKUP"] = "backup FILE",
