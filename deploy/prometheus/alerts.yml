@@ -104,7 +104,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Run './kv certs renew' and copy the files to the node, which does not start with an expired certificate: docs/operations.md, Certificates."
+          description: "'./kv doctor' says whether to renew it or to replace its CA. A node does not start with an expired certificate: docs/certificates.md, Expiry."
 
       - alert: OrleansKvBackupsStopped
         expr: orleanskv_backup_failed == 1 or orleanskv_backup_overdue == 1

@@ -42,13 +42,16 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var route = routes.Find(context.Request.Method, path, query, application is not null);
         if (IgnoredParameters.Of(route, context.Request.Method, query) is { } ignored)
             context.Response.Headers[IgnoredParameters.Header] = ignored;
+        if (route is { Keys: KeysIn.PrefixParameter, TakesPattern: false } && query.Find("prefix").Value is [.., '*'])
+            context.Response.Headers["Prefix-Warning"] = "The final * is part of the prefix, and is not a wildcard.";
         if (ProblemOfOrigin(context.Request) is { } foreign) return foreign;
         if (!route.IsMonitoring) engine.Admission.CountServed();
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
         var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context);
         var caller = new Caller(grant.Value!, Rules) { Application = application, Reservation = room.Value };
-        if (route.Role == Role.Admin && context.Request.Method is not ("GET" or "HEAD"))
+        // Any other method gets a 405 and changes nothing, such as the OPTIONS of a balancer's health check.
+        if (route.Role == Role.Admin && MayChange(context.Request) && route.Takes(context.Request.Method))
             caller = Audited(caller, context, route);
         if (room.Problem is { } noRoom) return noRoom;
         return new ApiRequest(context, route, path, query, caller) { Arrived = arrived };
@@ -66,11 +69,13 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             caller, (log, holder) => Log.Requested(log, holder, address, method, target), route.ComesInRuns);
     }
 
+    private static bool MayChange(HttpRequest request) => request.Method is "PUT" or "DELETE" or "POST";
+
     private Problem? ProblemOfOrigin(HttpRequest request)
     {
         var host = request.Headers.Host.ToString();
         if (!hosts.Contains(host)) return Problems.WrongHost(new HostString(host).Host);
-        return request.Method is "PUT" or "DELETE" or "POST" ? CrossSite.ProblemOf(request.Headers, hosts) : null;
+        return MayChange(request) ? CrossSite.ProblemOf(request.Headers, hosts) : null;
     }
 
     /// <summary>

@@ -48,8 +48,14 @@ internal sealed class Routes
             new(Get, "_/histories", Role.Read, histories.ListAsync, KeysIn.PrefixParameter),
             new(Delete, "_/histories", Role.Admin, histories.PurgeAllAsync, KeysIn.PrefixParameter),
             new(Get, "_/history/policies", Role.Read, policies.ListAsync), // those whose keys the caller may read
-            new("PUT", "_/history/policies", Role.Admin, policies.SetAsync, KeysIn.PrefixParameter),
-            new(Delete, "_/history/policies", Role.Admin, policies.EndAsync, KeysIn.PrefixParameter),
+            new("PUT", "_/history/policies", Role.Admin, policies.SetAsync, KeysIn.PrefixParameter)
+            {
+                TakesPattern = true,
+            },
+            new(Delete, "_/history/policies", Role.Admin, policies.EndAsync, KeysIn.PrefixParameter)
+            {
+                TakesPattern = true,
+            },
             new(Get, "_/backup", Role.Read, backups.PageAsync, KeysIn.PrefixParameter),
             new(Post, "_/backup", Role.Read, node.ReportBackupAsync, KeysIn.All),
             new(Post, "_/floor", Role.Admin, writes.RaiseFloorAsync) { ComesInRuns = true },

@@ -2,9 +2,11 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using OrleansKv;
+using OrleansKv.Client;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -24,18 +26,22 @@ public static class OrleansKvTls
         var options = new TlsOptions
         {
             SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-            LocalClientCertificateSelector = (_, _, _, _, _) => certificates.Newest().Own,
             RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
-            ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // of the selector, for each connection
+            ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // it is set for each connection
             // What the certificate names is checked, not the address.
-            RemoteCertificateValidation = (remote, _, _) => handshakes.Accepts(remote),
-            OnAuthenticateAsClient = (_, tls) =>
+            RemoteCertificateValidation = (remote, sent, _) => handshakes.Accepts(remote, sent),
+            OnAuthenticateAsClient = (_, handshake) =>
             {
+                var tls = (SslClientAuthenticationOptions)handshake.SslClientAuthenticationOptions;
                 tls.TargetHost = "orleanskv";
-                ((SslClientAuthenticationOptions)tls.SslClientAuthenticationOptions).CertificateChainPolicy =
-                    ClusterCertificates.Trust([]);
+                tls.ClientCertificateContext = certificates.Newest().Context;
+                tls.CertificateChainPolicy = ClusterCertificates.Trust([]);
             },
         };
+#pragma warning disable RS0030 // certificates expire in real time
+        client.Services.AddHostedService(services => new ClientCertificateMonitor(
+            certificates, services.GetRequiredService<ILogger<ClientCertificateMonitor>>(), TimeProvider.System));
+#pragma warning restore RS0030
         return client.Configure<ClientConnectionOptions>(
             connections => connections.ConfigureConnection(
                 connection => connection.Use(handshakes.Explain).UseClientTls(options)));
@@ -60,10 +66,12 @@ internal sealed class Handshakes(ClusterCertificates certificates)
     private volatile string? _refused;
     private int _closed;
 
+    private string FileProblem => certificates.FileProblem is { } why ? $" The new files are not in use: {why}" : "";
+
     /// <summary>Whether it is the certificate of a node of this cluster.</summary>
-    public bool Accepts(X509Certificate2 remote)
+    public bool Accepts(X509Certificate2 remote, X509Chain? sent)
     {
-        var isNode = certificates.OwnerOf(remote)?.Node is not null;
+        var isNode = certificates.OwnerOf(remote, sent)?.Node is not null;
         _refused = isNode ? null : Describe(remote);
         return isNode;
     }
@@ -83,12 +91,12 @@ internal sealed class Handshakes(ClusterCertificates certificates)
             throw new AuthenticationException(
                 "The nodes close each connection after the handshake. They may refuse the certificate of this client "
                 + $"({Describe(certificates.Current.Own)}): use one that 'kv certs create --client' of their cluster "
-                + "has created.", e);
+                + $"has created.{FileProblem}", e);
         }
         if (_refused is { } refused && !HasHandshake(connection))
             throw new AuthenticationException(
                 $"The node's certificate ({refused}) is not one of this cluster: use the files that 'kv certs create "
-                + "--client' of the cluster has created, and their ca.crt.");
+                + $"--client' of the cluster has created, and their ca.crt.{FileProblem}");
     };
 
     /// <summary>If the first bytes of the client arrive before the node closes, the connection is reset.</summary>

@@ -31,6 +31,18 @@ internal static partial class ClientLog
     [LoggerMessage(308, LogLevel.Information, "The client now knows these nodes: {Nodes}.")]
     public static partial void NodesLearned(this ILogger logger, string nodes);
 
+    [LoggerMessage(340, LogLevel.Warning, "Check the certificates or the token of this client: {Problem}")]
+    public static partial void CredentialProblem(this ILogger logger, string problem);
+
+    [LoggerMessage(341, LogLevel.Warning, "The certificate of this client expires at {Expires:u}: {Advice}.")]
+    public static partial void CertificateExpires(this ILogger logger, DateTimeOffset expires, string advice);
+
+    [LoggerMessage(342, LogLevel.Warning, "The lock '{Name}' will be lost, because a renewal was refused: {Reason}")]
+    public static partial void RenewalRefused(this ILogger logger, string name, string reason);
+
+    [LoggerMessage(343, LogLevel.Warning, "The watch of '{Prefix}' cannot connect, and keeps trying: {Reasons}.")]
+    public static partial void WatchCannotConnect(this ILogger logger, string prefix, string reasons);
+
     [LoggerMessage(310, LogLevel.Error, "The settings under '{Prefix}' are not being updated: {Reason}")]
     public static partial void SettingsStale(this ILogger logger, string prefix, string reason);
 

@@ -14,6 +14,8 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 {
     public DateTimeOffset? CertificateExpires => options.Certificates?.Expires;
 
+    public string? ExpiringAuthority => options.Certificates?.Current.Expiry.Authority;
+
     /// <summary>The replica of a node in this process; it is not started yet.</summary>
     /// <param name="fatal">
     /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.

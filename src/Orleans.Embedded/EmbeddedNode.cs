@@ -204,7 +204,7 @@ internal sealed class EmbeddedNode(
         var setup = new NodeSetup(options, new InnerLogs(logs), _log, time, Fail)
         {
             Hosts = _options.HttpPort is null ? null : new(options.Nodes.Values.Select(node => node.Peer), []),
-            FirstToken = _options.Token,
+            FirstToken = _options.ReadToken(),
         };
         _node = await HostedNode.OpenAsync(setup, async () =>
         {

@@ -69,6 +69,14 @@ public sealed class OrleansKvEmbeddedOptions
     /// </summary>
     public string? Token { get; set; }
 
+    /// <summary>
+    /// A file with the token, in place of <see cref="Token"/>. A silo without a replica notices when the file changes,
+    /// so the token can be rotated without a restart.
+    /// </summary>
+    public string? TokenFile { get; set; }
+
+    internal bool HasToken => Token is not null || TokenFile is not null;
+
     /// <summary>Lets other machines reach the HTTP API without TLS: they can read and change everything.</summary>
     public bool Insecure { get; set; }
 
@@ -137,10 +145,9 @@ public sealed class OrleansKvEmbeddedOptions
             + "use ports from 1 to 65535 that are not those of Nodes.",
         { CertificateFolder: not null, DataFolder: not null } when !CertificateOwner.IsLabel(CertificateCluster) =>
             "CertificateCluster must be the name with which the certificates were created.",
-        { CertificateFolder: null } when Token is not null || CertificateCluster is not null =>
-            "Token and CertificateCluster are for TLS: set CertificateFolder as well.",
-        { Token: { } token } when token.Length < 32 || token.AsSpan().ContainsAnyExceptInRange('!', '~') =>
-            "Token must have at least 32 printable ASCII characters and no spaces.",
+        { CertificateFolder: null } when HasToken || CertificateCluster is not null =>
+            "Token, TokenFile and CertificateCluster are for TLS: set CertificateFolder as well.",
+        _ when TokenProblem() is { } problem => problem,
         { BackupInterval.TotalSeconds: < 1 or > BackupOptions.LongestSeconds } =>
             $"BackupInterval is {BackupInterval}: use 1 second to 7 days, such as 06:00:00.",
         { BackupKeep: < 1 or > BackupOptions.MostKept } =>
@@ -153,9 +160,27 @@ public sealed class OrleansKvEmbeddedOptions
     /// <summary>Without HttpPort a silo has no other way to the store, so it must be one.</summary>
     internal bool IsNode(Machine machine) => DataFolder is not null && (HttpPort is null || !Here(machine).IsEmpty);
 
+    /// <exception cref="IOException">The token file cannot be used.</exception>
+    internal string? ReadToken() => TokenFile is null ? Token : new TokenFile(TokenFile).Token;
+
+    private string? TokenProblem()
+    {
+        if (Token is not null && TokenFile is not null) return "Token and TokenFile are both set: remove one.";
+        try
+        {
+            return ReadToken() is { } token && (token.Length < 32 || !OrleansKv.Client.TokenFile.IsToken(token))
+                ? "Token must have at least 32 printable ASCII characters and no spaces."
+                : null;
+        }
+        catch (IOException e)
+        {
+            return $"TokenFile cannot be used: {e.Message}";
+        }
+    }
+
     /// <summary>Whether the silo is no node, or is about to lose its replica and can do without.</summary>
     internal bool UsesHttp(Machine machine) => !IsNode(machine)
-        || (HttpPort is not null && (CertificateFolder is null || Token is not null)
+        || (HttpPort is not null && (CertificateFolder is null || HasToken)
             && !(Here(machine) & NodesOf(Leaving)).IsEmpty);
 
     /// <summary>The options of this silo's node.</summary>
@@ -189,7 +214,7 @@ public sealed class OrleansKvEmbeddedOptions
     internal OrleansKvHttpOptions ToClient(string? application)
     {
         var options = EmbeddedClientSection.ClientOf(
-            Addresses().Values.Select(node => node.Http), CertificateFolder, Token);
+            Addresses().Values.Select(node => node.Http), CertificateFolder, Token, TokenFile);
         options.Application = application;
         return options;
     }

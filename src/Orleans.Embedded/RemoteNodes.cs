@@ -52,7 +52,7 @@ internal sealed class RemoteNodes(OrleansKvEmbeddedOptions given, TimeProvider t
         }
         catch (KeyValueException e)
         {
-            return (null, e is RequestRefusedException { Status: 401 } && given.Token is not null);
+            return (null, e is RequestRefusedException { Status: 401 } && given.HasToken);
         }
     }
 }

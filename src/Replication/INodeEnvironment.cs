@@ -13,6 +13,9 @@ internal interface INodeEnvironment
     /// <summary>When the certificate of the node expires; null without TLS.</summary>
     DateTimeOffset? CertificateExpires => null;
 
+    /// <inheritdoc cref="ClusterStatus.ExpiringAuthority"/>
+    string? ExpiringAuthority => null;
+
     /// <summary>Creates the thread of the writer of a replica.</summary>
     IWriterThread Thread(string name);
 

@@ -94,6 +94,7 @@ internal sealed class ReplicaHealth(
         {
             ProblemCode = problem?.Code,
             CertificateExpires = machine.CertificateExpires,
+            ExpiringAuthority = machine.ExpiringAuthority,
             FeatureLevel = disk.Level,
             StuckLock = background.StuckLock,
             Voters = change.Current.IsEmpty ? null : NamesOf(change.Current),

@@ -62,20 +62,25 @@ internal static class SiloTls
         {
             HandshakeTimeout = NodeTls.HandshakeTimeout,
             SslProtocols = NodeTls.Protocols,
+            // Orleans demands a selector. That cannot send intermediate CAs, so each handshake gets a context instead.
             LocalServerCertificateSelector = (_, _) => certificates.Current.Own,
-            LocalClientCertificateSelector = (_, _, _, _, _) => certificates.Current.Own,
             RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
-            ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // of the selector, for each connection
-            RemoteCertificateValidation = (remote, _, _) =>
-                certificates.OwnerOf(remote) is { } owner && isAccepted(owner),
+            ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // it is set for each connection
+            RemoteCertificateValidation = (remote, sent, _) =>
+                certificates.OwnerOf(remote, sent) is { } owner && isAccepted(owner),
             OnAuthenticateAsClient = (_, client) =>
             {
-                client.TargetHost = AnyHost;
-                ((SslClientAuthenticationOptions)client.SslClientAuthenticationOptions).CertificateChainPolicy =
-                    ClusterCertificates.Trust([]);
+                var tls = (SslClientAuthenticationOptions)client.SslClientAuthenticationOptions;
+                tls.TargetHost = AnyHost;
+                tls.ClientCertificateContext = certificates.Current.Context;
+                tls.CertificateChainPolicy = ClusterCertificates.Trust([]);
             },
             OnAuthenticateAsServer = (_, server) =>
-                ((SslServerAuthenticationOptions)server.SslServerAuthenticationOptions).CertificateChainPolicy =
-                    ClusterCertificates.Trust([]),
+            {
+                var tls = (SslServerAuthenticationOptions)server.SslServerAuthenticationOptions;
+                tls.ServerCertificateSelectionCallback = null;
+                tls.ServerCertificateContext = certificates.Current.Context;
+                tls.CertificateChainPolicy = ClusterCertificates.Trust([]);
+            },
         };
 }

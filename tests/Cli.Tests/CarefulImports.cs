@@ -18,6 +18,34 @@ public sealed class CarefulImports : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
+    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ="}]""", true)]
+    [InlineData("""[{"key":"app/","value":null},{"key":"k","value":"Zm9v"}]""", true)]
+    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ=","flags":0}]""", false)]
+    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ=","contentType":"text/plain"}]""", false)]
+    [InlineData("""[{"key":"k","value":"true"},{"key":"empty","value":""}]""", false)]
+    public async Task A_value_that_may_be_base64_from_Consul_gets_a_warning(string file, bool warns)
+    {
+        var terminal = new FakeTerminal { Input = file };
+        Assert.Equal(ExitCode.Ok, await terminal.RunAsync("import", "-", "--dry-run"));
+        Assert.Equal(warns, $"{terminal.Error}".Contains("looks like base64", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_line_that_is_sent_alone_keeps_its_time_of_expiry()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        cluster.Fault = context =>
+        {
+            if (context.Request.Path != "/_/batch") return Task.FromResult(false);
+            context.Response.StatusCode = 413;
+            return Task.FromResult(true);
+        };
+        var terminal = cluster.Terminal("""{"key":"k","value":1,"expiresAt":"2090-01-31T12:00:00Z"}""");
+        Assert.Equal(ExitCode.Ok, await terminal.RunAsync("import", "-"));
+        Assert.Contains("2090-01-31T12:00:00", $"{(await cluster.RunAsync("get", "k", "--json")).Out}");
+    }
+
+    [Theory]
     [InlineData("", "old")]
     [InlineData(",\"value\":\"MQ==\"", "")]
     public async Task Only_a_dump_of_etcd_that_has_values_empties_a_key(string ofB, string expected)

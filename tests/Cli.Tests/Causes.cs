@@ -35,8 +35,8 @@ public sealed class Causes : IAsyncLifetime
         await _cluster.SetAsync("s/new", Value.FromJson(1));
         await _cluster.RunAsync("backup", _cluster.PathOf("backup"));
         var terminal = _cluster.Terminal();
-        Assert.Equal(code, await App.RunAsync(
-            ["restore", _cluster.PathOf("backup"), option, name], terminal.Terminal with { Time = new In2100() }));
+        _cluster.Clock.Offset = TimeSpan.FromDays(100 * 365);
+        Assert.Equal(code, await terminal.RunAsync("restore", _cluster.PathOf("backup"), option, name));
         Assert.Equal(code != 0, $"{terminal.Error}".Contains("expired at 2096-10-02 07:06:40Z"));
     }
 
@@ -93,10 +93,5 @@ public sealed class Causes : IAsyncLifetime
         var terminal = _cluster.Terminal();
         Assert.Equal(code, await terminal.RunAsync(arguments));
         return $"{terminal.Error}";
-    }
-
-    private sealed class In2100 : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => new(2100, 1, 1, 0, 0, 0, TimeSpan.Zero);
     }
 }

@@ -72,6 +72,9 @@ public class Diagnoses
         Check(a => a with { ClusterId = "other" }, "different clusters: A to other; B, C to id", "data folder", true);
         Check(a => a with { Silo = "down" }, "A serves without grains, because its silo is down", "Orleans clients");
         Check(a => a with { CertificateExpires = Now.AddDays(3) }, "of A expires on 2026-12-04", "certs renew", true);
+        Check(
+            a => a with { CertificateExpires = Now.AddDays(20), ExpiringAuthority = "CN=Issuing" },
+            "of A expires on 2026-12-21", "'CN=Issuing' ends then, so replace the CA");
         Check(a => a with { CertificateExpires = Now.AddDays(20) }, "of A expires on 2026-12-21", "kv certs renew");
         Check(a => a with { StuckLock = "The key 'k' is locked" }, "The key 'k' is locked.", "cannot be changed", true);
         Check(a => a with { Disk = new(5, 100, 0, 0, null) }, "The disk of A has 5 B left", "Free some space");

@@ -172,7 +172,11 @@ public sealed class NamedClusters : IAsyncLifetime
         Assert.StartsWith("* local", await OkAsync("context"), StringComparison.Ordinal);
     }
 
-    private string? TokenFor(params string[] servers) => Target.Of(Terminal().Terminal, new(servers)).Home.Access.Token;
+    private string? TokenFor(params string[] servers)
+    {
+        var access = Target.Of(Terminal().Terminal, new(servers)).Home.Access;
+        return access.TokenFile?.Token ?? access.Token;
+    }
 
     private Task<string> OkAsync(params string[] arguments) => OkAsync([], arguments);
 

@@ -12,7 +12,7 @@ public class Pipes
     {
         await using var cluster = await FakeCluster.StartAsync();
         using var kv = Start(cluster, "exec \"$0\" \"$1\" watch");
-        Assert.Equal("(watching; Ctrl-C ends it)", await kv.StandardOutput.ReadLineAsync());
+        Assert.Equal("(watching; Ctrl-C ends it)", await kv.StandardError.ReadLineAsync());
         kv.StandardOutput.Close();
         cluster.Store.Put("k", "1"u8.ToArray(), "text/plain");
         await kv.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
@@ -31,7 +31,7 @@ public class Pipes
     }
 
     [LinuxTheory]
-    [InlineData("watch")]
+    [InlineData("watch --snapshot")]
     [InlineData("get a")]
     [InlineData("get a --raw")]
     public async Task An_output_that_cannot_be_written_is_an_error_and_not_a_lost_server(string command)

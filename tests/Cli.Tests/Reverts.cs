@@ -52,7 +52,7 @@ public sealed class Reverts
     [InlineData("2030-01-31T11:45:00Z"), InlineData("2030-01-31T11:45:00.000Z"), InlineData("2030-01-31 12:45+01:00")]
     [InlineData("15m"), InlineData("900s")]
     public void A_time_has_a_zone_or_is_an_age(string text) =>
-        Assert.Equal(Noon.AddMinutes(-15), TimeArguments.ParseTime(text, Noon));
+        Assert.Equal(Noon.AddMinutes(-15), TimeArguments.ParseTime(text).SeenAt(Noon));
 
     [Theory]
     [InlineData("a b c", "a b c", "")]

@@ -26,7 +26,7 @@ public class Timestamps
     [InlineData("2030-01-31T13:00+01:00[Europe/Paris]")]
     public void A_time_may_be_written_as_programs_write_it(string text) => Assert.Equal(
         DateTimeOffset.Parse("2030-01-31T12:00:00Z", CultureInfo.InvariantCulture),
-        TimeArguments.ParseTime(text, now: default));
+        TimeArguments.ParseTime(text).Exact);
 
     [Fact]
     public void Any_time_is_read_back_and_a_damaged_one_never_throws()

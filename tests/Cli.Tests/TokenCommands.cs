@@ -21,6 +21,10 @@ public sealed class TokenCommands : IDisposable
             ExitCode.Usage, await terminal.RunAsync("token", "create", "web", "--role", "read", "--out", file));
         Assert.Contains("has no \"tls\"", terminal.Error.ToString());
         Assert.False(File.Exists(file));
+        await File.WriteAllTextAsync(file, "earlier");
+        Assert.Equal(
+            ExitCode.Usage, await terminal.RunAsync("token", "create", "web", "--role", "read", "--out", file));
+        Assert.Equal("earlier", await File.ReadAllTextAsync(file));
         Assert.Equal(ExitCode.Usage, await terminal.RunAsync("token", "bootstrap"));
         Assert.Contains("private key of any node", terminal.Error.ToString());
     }
@@ -37,7 +41,7 @@ public sealed class TokenCommands : IDisposable
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
         Assert.Throws<IOException>(() => other.Save(file));
-        Assert.Equal(one.Text, Credentials.Find(_ => null, null, null, file).Token);
+        Assert.Equal(one.Text, Credentials.Find(_ => null, null, null, file).TokenFile?.Token);
     }
 
     [Fact]
@@ -46,8 +50,11 @@ public sealed class TokenCommands : IDisposable
         File.WriteAllText(_folder["option"], "from-option\n");
         File.WriteAllText(_folder["variable"], " from-file \n");
         var environment = new Dictionary<string, string?> { ["KV_TOKEN"] = "from-variable", ["KV_CA"] = "ca" };
-        string? TokenOf(string? option) =>
-            Credentials.Find(environment.GetValueOrDefault, null, null, option).Token;
+        string? TokenOf(string? option)
+        {
+            var found = Credentials.Find(environment.GetValueOrDefault, null, null, option);
+            return found.TokenFile?.Token ?? found.Token;
+        }
         Assert.Equal("from-variable", TokenOf(null));
         environment["KV_TOKEN_FILE"] = _folder["variable"];
         Assert.Equal("from-file", TokenOf(null));

@@ -6,6 +6,19 @@ namespace OrleansKv.Cli.Tests;
 public class Watches
 {
     [Fact]
+    public async Task A_watch_that_cannot_reconnect_says_why_also_with_JSON()
+    {
+        await using var cluster = await FakeCluster.StartAsync(1);
+        var terminal = cluster.Terminal();
+        var watching = terminal.RunAsync("watch", "--json");
+        await ShowsAsync(terminal, "ready");
+        await cluster.A.GoDownAsync(cutsRequests: true);
+        await ShowsAsync(terminal, "cannot reconnect, and keeps trying (A: connection refused)");
+        terminal.Interrupts.Raise();
+        Assert.Equal(130, await watching);
+    }
+
+    [Fact]
     public async Task Changes_are_shown_as_they_happen_until_it_is_interrupted()
     {
         await using var cluster = await FakeCluster.StartAsync();
@@ -17,7 +30,7 @@ public class Watches
         cluster.Store.Remove("users/7");
         await ShowsAsync(terminal, "delete users/7");
         Assert.Equal(
-            "(watching; Ctrl-C ends it)\nput users/7 = anna  (revision 1)\ndelete users/7  (revision 2)\n",
+            "put users/7 = anna  (revision 1)\ndelete users/7  (revision 2)\n",
             terminal.Out.ToString());
         terminal.Interrupts.Raise();
         Assert.Equal(130, await watching);
@@ -101,6 +114,6 @@ public class Watches
         cluster.Store.Put(key, System.Text.Encoding.UTF8.GetBytes(value), "text/plain; charset=utf-8");
 
     private static Task ShowsAsync(FakeTerminal terminal, string text) => Poll.UntilAsync(
-        $"'{text}' is shown", () => terminal.Out.ToString().Contains(text, StringComparison.Ordinal),
+        $"'{text}' is shown", () => $"{terminal.Out}{terminal.Error}".Contains(text, StringComparison.Ordinal),
         state: () => $"{terminal.Out}{terminal.Error}");
 }

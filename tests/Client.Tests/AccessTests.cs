@@ -40,7 +40,7 @@ public sealed class AccessTests
         File.WriteAllText(path, content);
         try
         {
-            var e = Assert.Throws<IOException>(() => new Access(path).TlsOptions());
+            var e = Assert.Throws<IOException>(() => new ClientTls(path, Access.None));
             Assert.StartsWith($"The CA file {path} {problem}", e.Message, StringComparison.Ordinal);
         }
         finally

@@ -21,7 +21,8 @@ public sealed class FailoverLogTests
         var lines = await log.TakeAsync(6, limit.Token);
         await limit.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await next);
-        Assert.All(lines, line => Assert.Contains("failed: ", line));
+        Assert.All(lines, line => Assert.Matches("failed: |cannot connect", line));
+        Assert.Contains(lines, line => line.Contains("cannot connect"));
     }
 
     [Fact]

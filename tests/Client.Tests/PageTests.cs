@@ -83,15 +83,13 @@ public sealed class PageTests
     [Fact]
     public void Clients_use_TLS()
     {
-        var configuration = new ConfigurationBuilder()
-            .AddInMemoryCollection([new("OrleansKv:Token", "okv_secret")]).Build();
         Start(services =>
         {
             services.AddOrleansKvHttp(o =>
             {
                 o.Nodes.Add("https://10.0.0.1:3000");
                 o.CaFile = "/etc/web/ca.crt";                     // without it, the CAs that the system trusts
-                o.Token = configuration["OrleansKv:Token"];       // from a secret, not from source code
+                o.TokenFile = "/etc/web/web.token";               // or the token itself in o.Token
             });
         });
         // This machine has no certificates there; connections with such certificates have tests of their own.

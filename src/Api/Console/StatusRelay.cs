@@ -26,9 +26,10 @@ internal sealed class StatusRelay(
         UseProxy = false,
         SslOptions =
         {
+            CertificateChainPolicy = ClusterCertificates.Trust([]),
             // Only nodes of this cluster get the credentials of the user.
-            RemoteCertificateValidationCallback = (_, remote, _, _) =>
-                certificates?.OwnerOf(remote) is { IsClient: false },
+            RemoteCertificateValidationCallback = (_, remote, sent, _) =>
+                certificates?.OwnerOf(remote, sent) is { IsClient: false },
         },
     })
     { MaxResponseContentBufferSize = MaxBytes };

@@ -43,15 +43,13 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
             return Problems.BadRequest("Name only the prefix of the policy: /_/history/policies?prefix=config/.");
         var ended = await engine.EndPolicyAsync(request.Caller, prefix.Value, request.Aborted);
         // The exact prefix comes first: a policy may have a real star at its end.
-        if (ended.Value is WriteResult.ConditionFailed && WithoutStar(prefix.Value) is var keys && keys != prefix.Value)
+        var keys = PrefixPattern.ToPrefix(prefix.Value);
+        if (ended.Value is WriteResult.ConditionFailed && keys != prefix.Value)
             ended = await engine.EndPolicyAsync(request.Caller, keys, request.Aborted);
         return ended.Value is WriteResult.ConditionFailed
             ? Problems.NoSuchPolicy(prefix.Value)
             : Answer(request, ended);
     }
-
-    /// <summary>kv prints and accepts "config/*". Taken literally, such a policy would silently keep nothing.</summary>
-    private static string WithoutStar(string prefix) => prefix.EndsWith('*') ? prefix[..^1] : prefix;
 
     private static Problem? Answer(ApiRequest request, Result<WriteResult> result) =>
         result.Value is WriteResult.Unknown(var reason)
@@ -65,10 +63,10 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
         if (prefix.Value is null || !query.HasOnly("prefix", "count", "age")) return Problems.BadRequest(Usage);
         if (!int.TryParse(count.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var kept))
             return Problems.BadRequest($"The count must be a number from 1 to {Limits.HistoryRevisions}. {Usage}");
-        if (age.Value is null) return new HistoryPolicy(WithoutStar(prefix.Value), kept);
+        if (age.Value is null) return new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept);
         return double.TryParse(age.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && seconds >= 1 && seconds <= ApiLimits.TtlSeconds
-                ? new HistoryPolicy(WithoutStar(prefix.Value), kept, TimeSpan.FromSeconds(seconds))
+                ? new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept, TimeSpan.FromSeconds(seconds))
                 : Problems.BadRequest("The age must be a number of seconds, at least 1 and at most 100 years.");
     }
 }

@@ -43,6 +43,9 @@ internal sealed record Route(
     /// <summary>One action sends thousands of these requests, so the audit log gets one a minute.</summary>
     public bool ComesInRuns { get; init; }
 
+    /// <summary>Whether its parameter "prefix" is a <see cref="PrefixPattern"/>.</summary>
+    public bool TakesPattern { get; init; }
+
     public bool Takes(string method) => Methods == "*" || _methods.AsSpan().Contains(method);
 }
 

@@ -23,6 +23,7 @@ internal sealed class PartialRestore(
 
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private readonly CurrentEntries _current = new(client, servers);
+    private readonly StoreClock _clock = new(client, servers, terminal.Time);
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly LargeStateRestore _states = new(client, servers);
 
@@ -196,7 +197,8 @@ internal sealed class PartialRestore(
     private async Task<Dictionary<string, (Fate, Condition)>> CompareAsync(
         List<ImportLine> lines, CancellationToken cancellation)
     {
-        var (now, fates) = (terminal.Time.GetUtcNow(), new Dictionary<string, (Fate, Condition)>());
+        var now = await _clock.NowAsync(cancellation);
+        var fates = new Dictionary<string, (Fate, Condition)>();
         var alive = lines.Where(line => !(line.Entry.ExpiresAt <= now)).DistinctBy(line => line.Key)
             .ToDictionary(line => line.Key);
         await foreach (var (key, found) in _current.ReadAsync(alive.Keys, part.Text, cancellation))
@@ -227,7 +229,7 @@ internal sealed class PartialRestore(
         if (writes.Count == 0) return;
         if (!_hasFloor) await RaiseFloorAsync(cancellation);
         var (ends, refusals) = (new LineEnd?[writes.Count], new string?[writes.Count]);
-        var puts = new LinePuts(client, failed => refusals[failed.Line] = failed.Reason, terminal.Time);
+        var puts = new LinePuts(client, failed => refusals[failed.Line] = failed.Reason, _clock);
         try
         {
             var parts = _routes.Divide([.. writes.Select((write, i) => new ImportLine(i, i, write.Entry))]);

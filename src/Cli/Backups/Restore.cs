@@ -51,6 +51,7 @@ internal sealed class Restore(
     private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
 
     private readonly RestoreTarget _target = new(terminal, client, servers);
+    private readonly StoreClock _clock = new(client, servers, terminal.Time);
     private readonly string _file = reader.Name;
 
     /// <summary>Each is complete before the next one begins.</summary>
@@ -325,7 +326,7 @@ internal sealed class Restore(
         Chunk part, ServerChoice order, bool wasSettled, CancellationToken cancellation)
     {
         var stored = new StoredValues(client, order, Named ?? part.Application);
-        var now = terminal.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var now = (await _clock.NowAsync(cancellation)).ToUnixTimeMilliseconds();
         var values = part.Wanted.FindAll(entry => !entry.IsDeleted);
         var due = wasSettled ? [.. await LackingAsync(values), .. part.Wanted.Where(e => e.IsDeleted)] : part.Wanted;
         var counts = due.Count == 0 ? default : await SendAsync(part with { Wanted = due }, order, cancellation);

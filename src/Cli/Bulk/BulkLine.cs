@@ -25,6 +25,9 @@ internal static class BulkLine
     private const string Allowed =
         "a line has \"key\", \"value\" or \"base64\", and may have \"contentType\" and \"expiresAt\"";
 
+    private const string MayBeBase64 =
+        "The value looks like base64, but is not decoded; if the file is from Consul, add \"flags\": 0 to its entries";
+
     private const string NotUnicode = "a string is not Unicode (an unpaired surrogate)";
 
     private static readonly HashSet<string> Members =
@@ -49,7 +52,10 @@ internal static class BulkLine
             var members = MembersOf(document.RootElement);
             if (Text(members, "key") is not { } key) throw new FormatException("\"key\" is missing");
             var value = ContentOf(members).ToValue();
-            return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")));
+            return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")))
+            {
+                Warnings = DumpEntry.IsAmbiguous(document.RootElement, origin) ? [MayBeBase64] : [],
+            };
         }
         catch (CliException e)
         {

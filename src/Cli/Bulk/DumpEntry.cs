@@ -39,6 +39,9 @@ internal static class DumpEntry
                     ? DumpOrigin.EtcdWithValues
                     : DumpOrigin.Unknown;
             if (HasFlags(entry)) return DumpOrigin.Consul;
+            // Consul writes null for a folder, so that proves nothing.
+            if (entry.TryGetProperty("value", out var given) && given.ValueKind == JsonValueKind.Null)
+                return DumpOrigin.Unknown;
             return !MayBeOfConsul(entry) ? DumpOrigin.Other
                 : entry.TryGetProperty("flags", out _) ? DumpOrigin.Consul // as text or null
                 : DumpOrigin.Unknown;
@@ -47,6 +50,27 @@ internal static class DumpEntry
         {
             return DumpOrigin.Unknown; // it is rejected when it is parsed
         }
+    }
+
+    /// <summary>
+    /// Whether an entry that is read as ours may be one of Consul without flags. Many words, such as "true", are valid
+    /// base64 by chance, so the value must also have padding or decode to text.
+    /// </summary>
+    public static bool IsAmbiguous(JsonElement entry, DumpOrigin origin)
+    {
+        try
+        {
+            if (origin != DumpOrigin.Unknown || !MayBeOfConsul(entry)) return false;
+        }
+        catch (InvalidOperationException)
+        {
+            return false; // a string with an unpaired surrogate is a valid JSON value, and is not base64
+        }
+        var value = entry.GetProperty("value");
+        if (value.GetString()!.EndsWith('=')) return true;
+        var bytes = value.GetBytesFromBase64();
+        return bytes.Length > 0 && Utf8.IsValid(bytes)
+            && Encoding.UTF8.GetString(bytes).All(next => !char.IsControl(next) || char.IsWhiteSpace(next));
     }
 
     /// <summary>The key as its store shows it; null if there is none.</summary>

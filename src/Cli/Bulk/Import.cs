@@ -12,6 +12,11 @@ internal sealed class Import(
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error);
     private readonly ImportWarnings _warnings = new(terminal.Error, showsAll: options.IsDryRun);
+    private readonly StoreClock _clock = new(client, servers, terminal.Time)
+    {
+        WithoutCluster = options.IsDryRun ? warning => Print.Warning(terminal, warning, options.Json) : null,
+    };
+
     private CliException? _fatal;
     private long _bytes;
 
@@ -107,15 +112,15 @@ internal sealed class Import(
             else if (Parse(next) is not { } item)
                 ended.Complete(next.Number, LineEnd.Refused);
             else if (options.IsDryRun)
-                ended.Complete(next.Number, Show(item.Entry));
+                ended.Complete(next.Number, await ShowAsync(item.Entry, cancellation));
             else
                 await lanes[_routes.WorkerOf(item.Key)].AddAsync(item, cancellation);
         }
     }
 
-    private LineEnd Show(BulkEntry entry)
+    private async ValueTask<LineEnd> ShowAsync(BulkEntry entry, CancellationToken cancellation)
     {
-        if (entry.ExpiresAt <= terminal.Time.GetUtcNow()) return LineEnd.Expired;
+        if (await _clock.UntilAsync(entry.ExpiresAt, cancellation) <= TimeSpan.Zero) return LineEnd.Expired;
         var expiry = entry.ExpiresAt is { } at ? $"  (expires {at:u})" : "";
         if (options.Json) Print.Json(terminal.Out, json => BulkWriter.WriteMembers(json, entry));
         else terminal.Out.WriteLine(Print.Visible($"{entry.Key} = {Print.Value(entry.Value)}{expiry}"));
@@ -142,7 +147,7 @@ internal sealed class Import(
         int worker, ImportLane lane, CompletedLines ended, CancellationTokenSource stop)
     {
         var importer = new ImportWorker(
-            client, _routes.ServersOf(worker), new(client, _failed.Add, terminal.Time), _resumed, (line, end) =>
+            client, _routes.ServersOf(worker), new(client, _failed.Add, _clock), _resumed, (line, end) =>
             {
                 if (end == LineEnd.Occupied) _warnings.Add(ImportWarnings.Occupied, line.Key);
                 if (end == LineEnd.Imported && line.Number <= _resumed) Interlocked.Increment(ref _storedAgain);

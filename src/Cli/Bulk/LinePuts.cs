@@ -17,10 +17,8 @@ internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 }
 
 /// <summary>Puts lines of different keys in one request, and again alone those that it did not store.</summary>
-internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, TimeProvider time)
+internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, StoreClock clock)
 {
-    private const int IdempotencyMismatch = 422;
-
     /// <summary>If a node refuses even so few lines together, they are sent one by one.</summary>
     public const int ShortBatch = 16;
 
@@ -34,21 +32,22 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, Ti
         var puts = new List<Put>(lines.Count);
         foreach (var line in lines)
         {
-            if (OptionsFor(line) is not { } options) ended(line.Number, LineEnd.Expired);
+            var left = await clock.UntilAsync(line.Entry.ExpiresAt, cancellation);
+            if (OptionsFor(line, left) is not { } options) ended(line.Number, LineEnd.Expired);
             else if (line.IsHead) ended(line.Number, await AdvanceAsync(line, options, servers, cancellation));
             else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
-        // Only a batch can say when a key expires: a time to live would count from when it arrives.
+        // Older nodes take a time of expiry only in a batch.
         var isBatch = puts.Count > 1 || puts is [{ Operation.Change.ExpiresAt: not 0 }];
         var ends = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [null];
         foreach (var (put, end) in puts.Zip(ends))
             ended(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
     }
 
-    /// <returns>Null if the line has expired: the time that remains counts from now, not from its reading.</returns>
-    private WriteOptions? OptionsFor(ImportLine line)
+    /// <param name="left">The time until the line expires; null if it never does.</param>
+    /// <returns>Null if the line has expired.</returns>
+    private static WriteOptions? OptionsFor(ImportLine line, TimeSpan? left)
     {
-        var left = line.Entry.ExpiresAt - time.GetUtcNow();
         if (left <= TimeSpan.Zero) return null;
         var isNever = left is null || left > Limits.TimeToLive; // as in the client's cache: the year 9999 means never
         // Both requests have the same key, so that a line is stored once.
@@ -57,7 +56,6 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, Ti
             IdempotencyKey = Guid.NewGuid().ToString("N"),
             Condition = line.Entry.Condition,
             ExpiresAt = isNever ? null : line.Entry.ExpiresAt,
-            TimeToLive = isNever ? null : TimeSpan.FromMilliseconds(Math.Ceiling(left!.Value.TotalMilliseconds)),
         };
     }
 
@@ -85,9 +83,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, Ti
     private async Task<LineEnd> PutOneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
     {
         var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
-        // With the time to live it is another request under the same id: the batch has stored the line.
-        var isStored = reply.Status == IdempotencyMismatch && put.Operation.Change!.ExpiresAt != 0;
-        return isStored ? LineEnd.Imported : reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
+        return reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
     }
 
     /// <summary>Stores the head of a sequence, unless the sequence is past that position.</summary>

@@ -5,63 +5,104 @@ namespace OrleansKv.Cli.Certificates;
 
 /// <summary>
 /// The folder with the certificates of a cluster. Only its owner can read it, and no symbolic link is followed: a
-/// private key must not end up in, or come from, a file that another user has chosen.
+/// private key must not end up in, or come from, a file that another user has chosen. No file is replaced before a copy
+/// of it is on the disk. A file that cannot be used is an <see cref="IOException"/>.
 /// </summary>
 internal sealed class CertificateFolder(string folder)
 {
-    private const string Authority = "ca";
+    public const string Authority = "ca";
 
     public string Path { get; } = folder;
+
+    /// <summary>The folder with copies of the files that this object has replaced; null if there are none.</summary>
+    public string? Replaced { get; private set; }
+
+    /// <summary>Whether there is no certificate and no key, and so no sign that the cluster has a CA.</summary>
+    public bool IsUnused => !Has(Authority) && !HasKey(Authority) && !Names().Any();
 
     /// <summary>The certificates, without those of the CA, by the name of their files.</summary>
     public IEnumerable<string> Names() => !Directory.Exists(Path) ? [] : Directory.EnumerateFiles(Path, "*.crt")
         .Select(file => System.IO.Path.GetFileNameWithoutExtension(file)!)
         .Where(name => name != Authority).Order(StringComparer.Ordinal);
 
-    public bool HasAuthorityKey => new FileInfo(KeyOf(Authority)) is { Exists: true, LinkTarget: null };
+    public bool Has(string name) => System.IO.Path.Exists(CertificateOf(name));
 
-    public bool Has(string name) => File.Exists(CertificateOf(name));
+    public bool HasKey(string name) => System.IO.Path.Exists(KeyOf(name));
 
-    public X509Certificate2 Read(string name) => X509Certificate2.CreateFromPem(ReadText(CertificateOf(name)));
+    /// <returns>The certificate of a node or a client first, and then the CAs that its file has.</returns>
+    public X509Certificate2[] Read(string name) =>
+        [.. Open(CertificateOf(name)).Certificates().OrderBy(CertificateMaker.IsAuthority)];
 
-    /// <summary>The certificates of the CA, the one that issues first; empty if there is none.</summary>
-    public X509Certificate2Collection Authorities()
+    /// <summary>The certificates of the CA; empty only if there is no such file.</summary>
+    public X509Certificate2Collection Authorities() =>
+        Has(Authority) ? Open(CertificateOf(Authority)).Certificates() : [];
+
+    /// <summary>The CA that issues: the one in ca.crt that ca.key belongs to.</summary>
+    public KeyedCertificate AuthorityWithKey()
     {
-        var all = new X509Certificate2Collection();
-        if (Has(Authority)) all.ImportFromPem(ReadText(CertificateOf(Authority)));
-        return all;
+        if (!Has(Authority)) throw MissingAuthority();
+        if (!HasKey(Authority))
+            throw new IOException(
+                $"{KeyOf(Authority)} is missing: certificates are created on the machine that has the key of the CA.");
+        return Open(CertificateOf(Authority)).WithKey(Open(KeyOf(Authority)));
     }
 
-    /// <exception cref="CliException">The key of the CA is not here.</exception>
-    public X509Certificate2 AuthorityWithKey()
+    /// <summary>Adds a CA, which issues from now on. The certificates that the old one has issued stay valid.</summary>
+    /// <param name="isFirst">Whether the caller has found the folder unused.</param>
+    public void WriteAuthority(X509Certificate2 authority, bool isFirst)
     {
-        if (File.Exists(KeyOf(Authority)))
-            return X509Certificate2.CreateFromPem(ReadText(CertificateOf(Authority)), ReadText(KeyOf(Authority)));
-        throw CliException.Usage(
-            $"{KeyOf(Authority)} is missing: certificates are created on the machine that has the key of the CA.");
+        using var held = Lock();
+        if (isFirst && !IsUnused) throw new IOException($"Another kv has just created a CA in {Path}: try again.");
+
+        // In both cases the new ca.crt would lack an old CA, and shut out every certificate that it has issued.
+        if (!Has(Authority) && HasKey(Authority)) throw MissingAuthority();
+        if (Has(Authority) && Open(CertificateOf(Authority)).HasDamagedPart)
+            throw new IOException($"A certificate in {CertificateOf(Authority)} is damaged: copy the file again.");
+        Write(Authority, authority, Authorities());
     }
 
-    /// <summary>Replaces the CA. The certificates that the old one has issued stay valid.</summary>
-    public void WriteAuthority(X509Certificate2 authority)
-    {
-        var old = Authorities().Select(certificate => certificate.ExportCertificatePem());
-        Write(Authority, authority, string.Join('\n', old.Prepend(authority.ExportCertificatePem())));
-    }
-
-    public void Write(string name, X509Certificate2 certificate) =>
-        Write(name, certificate, certificate.ExportCertificatePem());
-
-    private void Write(string name, X509Certificate2 certificate, string text)
+    /// <param name="others">The certificates that follow it in its file.</param>
+    public void Write(string name, X509Certificate2 certificate, IEnumerable<X509Certificate2> others)
     {
         using var key = certificate.GetECDsaPrivateKey()!;
+        var text = string.Concat(others.Prepend(certificate).Select(each => each.ExportCertificatePem() + "\n"));
         Home.MakePrivate(Path);
+        foreach (var file in new[] { CertificateOf(name), KeyOf(name) })
+        {
+            KeepCopy(file);
+            KeepCopy(file + DurableFile.Unfinished); // a name that people also give to their next key
+        }
+        // In this order, a CA survives a crash in between: the old key still has its certificate in the new file.
+        DurableFile.WritePrivate(CertificateOf(name), text);
         DurableFile.WritePrivate(KeyOf(name), key.ExportPkcs8PrivateKeyPem() + "\n");
-        DurableFile.WritePrivate(CertificateOf(name), text + "\n");
     }
 
-    private static string ReadText(string path) => new FileInfo(path).LinkTarget is null
-        ? File.ReadAllText(path)
-        : throw CliException.Usage($"{path} is a symbolic link, and certificates are not read through links.");
+    private static CertificateFile Open(string path) => new FileInfo(path).LinkTarget is null
+        ? CertificateFile.Read(path)
+        : throw new IOException($"{path} is a symbolic link, and certificates are not read through links.");
+
+    private IOException MissingAuthority() => new(
+        $"{CertificateOf(Authority)} is missing, but the other files there show that the cluster has a CA: copy ca.crt "
+        + "back, for example from a node. To start over with a new CA, move the whole folder away.");
+
+    /// <summary>Two commands that write a CA at the same time would overwrite each other's key.</summary>
+    private FileStream Lock()
+    {
+        Home.MakePrivate(Path);
+        return new(
+            System.IO.Path.Combine(Path, "ca.lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None,
+            bufferSize: 0, FileOptions.DeleteOnClose);
+    }
+
+    private void KeepCopy(string path)
+    {
+        // Replacing a link leaves the file behind it alone.
+        if (new FileInfo(path) is not { Exists: true, LinkTarget: null } file) return;
+        var content = File.ReadAllBytes(path);
+        Replaced ??= Home.FreeName(System.IO.Path.Combine(Path, "replaced"));
+        Home.MakePrivate(Replaced);
+        DurableFile.WritePrivate(System.IO.Path.Combine(Replaced, file.Name), content);
+    }
 
     private string CertificateOf(string name) => System.IO.Path.Combine(Path, name + ".crt");
 

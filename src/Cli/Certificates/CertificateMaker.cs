@@ -26,7 +26,32 @@ internal static class CertificateMaker
     }
 
     /// <param name="hosts">Host names and IP addresses at which HTTP clients call a node.</param>
-    public static X509Certificate2 Issue(
+    /// <returns>The certificate, bundled with its intermediate CAs. It ends with its CA at the latest.</returns>
+    /// <exception cref="IOException">This CA cannot issue a certificate that nodes would accept.</exception>
+    public static KeyedCertificate Issue(
+        KeyedCertificate authority, CertificateOwner owner, IEnumerable<string> hosts, DateTimeOffset now, int days)
+    {
+        var issuer = authority.Certificate;
+        if (now >= issuer.NotAfter)
+            throw Unusable($"it expired on {issuer.NotAfter:yyyy-MM-dd}. Renew it, or run 'kv certs renew --ca'");
+        if (now < issuer.NotBefore)
+            throw Unusable($"it is not valid before {issuer.NotBefore.ToUniversalTime():u}. Check the clock");
+        if (!IsAuthority(issuer)) throw Unusable("it lacks basicConstraints=CA:TRUE. Use the certificate of a CA");
+
+        // The constraints of a company's CA may forbid these names. That must show before a good file is replaced.
+        var issued = Sign(issuer, owner, hosts, now, days);
+        var chain = CertificateChain.Of(issued, [], authority.Bundle, now);
+        return chain.Problem is { } problem
+            ? throw Unusable($"that of {string.Join(", ", NamesIn(issued))} would be refused: {problem}")
+            : new(issued, [.. chain.Intermediates]);
+
+        IOException Unusable(string why) => new($"'{issuer.Subject}' in ca.crt cannot issue certificates: {why}.");
+    }
+
+    public static bool IsAuthority(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(limits => limits.CertificateAuthority);
+
+    private static X509Certificate2 Sign(
         X509Certificate2 authority, CertificateOwner owner, IEnumerable<string> hosts, DateTimeOffset now, int days)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -35,12 +60,20 @@ internal static class CertificateMaker
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(ServerAndClient, critical: false));
-        request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, true, false));
+        if (authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } id)
+            request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(id));
         request.CertificateExtensions.Add(Names(owner, hosts));
         var end = now.AddDays(days);
         if (end > authority.NotAfter) end = authority.NotAfter;
-        using var issued = request.Create(authority, now - Tolerance, end, RandomNumberGenerator.GetBytes(16));
+        using var signingKey = (AsymmetricAlgorithm?)authority.GetRSAPrivateKey() ?? authority.GetECDsaPrivateKey();
+        var signer = signingKey switch
+        {
+            RSA rsa => X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1),
+            ECDsa curve => X509SignatureGenerator.CreateForECDsa(curve),
+            _ => throw new IOException("ca.key cannot sign certificates: the CA needs an RSA or ECDSA key."),
+        };
+        using var issued = request.Create(
+            authority.SubjectName, signer, now - Tolerance, end, RandomNumberGenerator.GetBytes(16));
         return issued.CopyWithPrivateKey(key);
     }
 
@@ -54,8 +87,17 @@ internal static class CertificateMaker
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(owner.DnsName);
         foreach (var host in hosts)
-            if (IPAddress.TryParse(host, out var address)) names.AddIpAddress(address);
-            else names.AddDnsName(host);
+        {
+            try
+            {
+                if (IPAddress.TryParse(host, out var address)) names.AddIpAddress(address);
+                else names.AddDnsName(host);
+            }
+            catch (ArgumentException)
+            {
+                throw CliException.Usage($"'{host}' is neither a host name nor an IP address.");
+            }
+        }
         return names.Build();
     }
 }

@@ -35,21 +35,32 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
     {
         if (access.Certificate is null) return access;
         var authority = new ClusterAuthority(terminal, home);
-        // While the CA is being replaced, the nodes may not trust the new one yet.
-        if (!authority.Folder.HasAuthorityKey || authority.Folder.Authorities().Count != 1) return access;
-        using var signer = authority.Folder.AuthorityWithKey();
         var owner = new CertificateOwner(authority.Cluster, "kv", IsClient: true);
-        var issued = CertificateMaker.Issue(signer, owner, [], terminal.Time.GetUtcNow(), AuthorityDays);
-        return access with { Certificate = CertificateSet.WithKey(issued) };
+        try
+        {
+            var signer = authority.Folder.AuthorityWithKey();
+            var issued = CertificateMaker.Issue(signer, owner, [], terminal.Time.GetUtcNow(), AuthorityDays);
+            // While the CA is being replaced, ca.crt has more than this chain, and the nodes may not trust it yet.
+            var chain = CertificateChain.Of(issued.Certificate, [], signer.Bundle);
+            return chain.Issuers.Count() == signer.Bundle.Count ? access with { Certificate = () => issued } : access;
+        }
+        catch (Exception e) when (e is IOException or CryptographicException)
+        {
+            return access; // the key of the CA is elsewhere, or is not for kv to use
+        }
     }
 
     /// <summary>Creates what is missing: the CA, and the certificates of the nodes or of one client.</summary>
     /// <returns>The names of the new certificates.</returns>
     public IReadOnlyList<string> Create(string? client, IReadOnlyList<string> hosts, int days)
     {
-        if (Folder.Authorities().Count == 0) RenewAuthority();
         var missing = Owners(client).Where(owner => !Folder.Has(FileOf(owner))).ToArray();
-        if (missing.Length == 0)
+        if (missing.Select(FileOf).FirstOrDefault(Folder.HasKey) is { } name)
+            throw CliException.Usage(
+                $"{Folder.Path} has {name}.key without {name}.crt: put the certificate there, or move the key away.");
+        // A CA that is incomplete or unreadable is not an absent one: no node would trust a new CA in its place.
+        if (Folder.IsUnused) AddAuthority(isFirst: true);
+        if (missing.Length == 0 && Folder.Authorities().Count > 0)
             throw CliException.Usage($"{Folder.Path} has these certificates already: 'kv certs renew' replaces them.");
         return Issue(missing, hosts, days);
     }
@@ -65,21 +76,24 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
             : throw CliException.Usage($"{Folder.Path} has no such certificate: 'kv certs create' creates it.");
     }
 
-    public void RenewAuthority()
+    public void RenewAuthority() => AddAuthority(isFirst: false);
+
+    private void AddAuthority(bool isFirst)
     {
         using var authority = CertificateMaker.MakeAuthority(Cluster, terminal.Time.GetUtcNow(), AuthorityDays);
-        Folder.WriteAuthority(authority);
+        Folder.WriteAuthority(authority, isFirst);
     }
 
     private string[] Issue(CertificateOwner[] owners, IReadOnlyList<string> hosts, int days)
     {
-        using var authority = Folder.AuthorityWithKey();
-        foreach (var owner in owners)
+        var authority = Folder.AuthorityWithKey();
+        // All are made before one is written, so that a refusal changes nothing.
+        var issued = Array.ConvertAll(owners, owner =>
         {
             var names = owner.IsClient ? [] : HostsOf(owner).Concat(hosts).Distinct();
-            using var issued = CertificateMaker.Issue(authority, owner, names, terminal.Time.GetUtcNow(), days);
-            Folder.Write(FileOf(owner), issued);
-        }
+            return CertificateMaker.Issue(authority, owner, names, terminal.Time.GetUtcNow(), days);
+        });
+        foreach (var (owner, made) in owners.Zip(issued)) Folder.Write(FileOf(owner), made.Certificate, made.Bundle);
         return [.. owners.Select(FileOf)];
     }
 
@@ -106,10 +120,10 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
         if (!Folder.Has(FileOf(node))) return [];
         try
         {
-            using var old = Folder.Read(FileOf(node));
+            var old = Folder.Read(FileOf(node))[0];
             return CertificateMaker.NamesIn(old).Where(name => !CertificateOwner.IsOne(name)).ToArray();
         }
-        catch (CryptographicException)
+        catch (Exception e) when (e is IOException or CryptographicException)
         {
             return []; // the file is damaged, which may be why it is replaced
         }

@@ -1,6 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
@@ -17,40 +14,50 @@ internal static class Credentials
         IEnumerable<string>? nodes = null)
     {
         var ca = CaFile(environment, caFile) ?? (certificates is null ? null : Existing(certificates, "ca.crt"));
-        var token = Token(environment, tokenFile);
-        return new(ca, token, token is null && certificates is not null ? OfNode(certificates, nodes ?? []) : null);
+        var access = WithToken(environment, tokenFile) ?? new(Certificate: OfAnyNode(certificates, nodes ?? []));
+        return access with { CaFile = ca };
     }
 
     /// <summary>Finds the credentials for the servers of a context.</summary>
     /// <exception cref="CliException">A file that the user named cannot be used.</exception>
     public static Access FindFor(
-        Func<string, string?> environment, Context context, string? caFile, string? tokenFile) => new(
-        CaFile(environment, caFile) ?? context.Ca,
-        Token(environment, tokenFile) ?? (context.TokenFile is { } file ? Read(file) : null));
+        Func<string, string?> environment, Context context, string? caFile, string? tokenFile)
+    {
+        var access = WithToken(environment, tokenFile) ?? (context.TokenFile is { } file ? Read(file) : Access.None);
+        return access with { CaFile = CaFile(environment, caFile) ?? context.Ca };
+    }
 
     private static string? CaFile(Func<string, string?> environment, string? given) =>
         given ?? Named(environment, "KV_CA");
 
-    private static string? Token(Func<string, string?> environment, string? given) =>
-        (given ?? Named(environment, "KV_TOKEN_FILE")) is { } file
-            ? Read(file)
-            : Named(environment, "KV_TOKEN")?.Trim();
+    /// <returns>Null if the user has named no token.</returns>
+    private static Access? WithToken(Func<string, string?> environment, string? given)
+    {
+        if ((given ?? Named(environment, "KV_TOKEN_FILE")) is { } file) return Read(file);
+        return Named(environment, "KV_TOKEN") is { } token ? new(Token: token.Trim()) : null;
+    }
 
     private static string? Named(Func<string, string?> environment, string name) =>
         environment(name) is { Length: > 0 } value ? value : null;
 
+    /// <returns>Reads the files again at each call, since a watch or a lock may outlive a certificate.</returns>
+    private static Func<KeyedCertificate>? OfAnyNode(string? folder, IEnumerable<string> listed)
+    {
+        if (folder is null || OfNode(folder, listed) is not { } newest) return null;
+        return () => newest = OfNode(folder, listed) ?? newest;
+    }
+
     /// <summary>Anyone who can read the key of a node may do everything, and needs no token on its machine.</summary>
-    private static X509Certificate2? OfNode(string folder, IEnumerable<string> listed)
+    private static KeyedCertificate? OfNode(string folder, IEnumerable<string> listed)
     {
         var all = Enumerable.Range('A', NodeId.Last).Select(letter => $"{(char)letter}");
         foreach (var node in listed.Select(name => name.ToUpperInvariant()).Union(all))
             try
             {
                 if (Existing(folder, $"{node}.key") is { } key)
-                    return CertificateSet.WithKey(
-                        X509Certificate2.CreateFromPemFile(Path.Combine(folder, $"{node}.crt"), key));
+                    return CertificateFile.Read(Path.Combine(folder, $"{node}.crt")).WithKey(CertificateFile.Read(key));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+            catch (IOException)
             {
                 // Another user's: this one needs a token.
             }
@@ -60,15 +67,13 @@ internal static class Credentials
     private static string? Existing(string folder, string file) =>
         Path.Combine(folder, file) is var path && File.Exists(path) ? path : null;
 
-    private static string Read(string file)
+    private static Access Read(string file)
     {
         try
         {
-            return File.ReadAllText(file).Trim() is { Length: > 0 } token
-                ? token
-                : throw CliException.Usage($"The token file {file} is empty.");
+            return new() { TokenFile = new(file) };
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (IOException e)
         {
             throw CliException.Usage($"The token file cannot be read: {e.Message}");
         }

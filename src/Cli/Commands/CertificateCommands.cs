@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Cli.Certificates;
 using OrleansKv.Cli.Clusters;
@@ -43,11 +44,14 @@ internal sealed class CertificateCommands(Terminal terminal)
     {
         const string does = "Create the CA of the cluster, and the certificates that are missing.";
         var command = new Command("create", does) { _client, _host, _days, NewJson() };
-        command.SetAction(parsed =>
+        SetAction(command, parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
+            var isFirst = authority.Folder.IsUnused;
             var names = authority.Create(
                 parsed.GetValue(_client), parsed.GetValue(_host) ?? [], parsed.GetValue(_days));
+            if (isFirst && !IsJson(parsed))
+                terminal.Error.WriteLine("Created a new CA: ca.crt, and ca.key, which you should keep off the nodes.");
             return Report(authority, names, IsJson(parsed));
         });
         return command;
@@ -65,7 +69,7 @@ internal sealed class CertificateCommands(Terminal terminal)
             Description = "Add a new CA for all later certificates; those of the old one stay valid.",
         };
         var command = new Command("renew", "Replace certificates.") { node, _client, _host, _days, ca, NewJson() };
-        command.SetAction(parsed =>
+        SetAction(command, parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
             if (parsed.GetValue(ca))
@@ -83,20 +87,45 @@ internal sealed class CertificateCommands(Terminal terminal)
     private Command Show()
     {
         var command = new Command("show", "Show who each certificate is for, and when it expires.") { NewJson() };
-        command.SetAction(parsed =>
+        SetAction(command, parsed =>
         {
             var folder = new ClusterAuthority(terminal, Home.Of(terminal)).Folder;
-            foreach (var authority in folder.Authorities())
-                Line("ca", authority, IsJson(parsed));
+            var authorities = folder.Authorities();
+            foreach (var authority in authorities) Line("ca", [authority], authorities, IsJson(parsed));
+            var problems = new List<string>();
             foreach (var name in folder.Names())
             {
-                using var certificate = folder.Read(name);
-                Line(name, certificate, IsJson(parsed));
+                try
+                {
+                    Line(name, folder.Read(name), authorities, IsJson(parsed));
+                }
+                catch (IOException e)
+                {
+                    problems.Add(e.Message); // one bad file must not hide that another one expires
+                }
             }
-            return ExitCode.Ok;
+            return problems.Count == 0 ? ExitCode.Ok : throw CliException.Usage(string.Join(' ', problems));
         });
         return command;
     }
+
+    /// <summary>Sets an action whose unusable files are the user's to correct, and no failure of kv.</summary>
+    private static void SetAction(Command command, Func<ParseResult, int> action) => command.SetAction(parsed =>
+    {
+        try
+        {
+            return action(parsed);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage(e.Message);
+        }
+        catch (CryptographicException e)
+        {
+            // .NET decodes the extensions of a certificate only when they are used.
+            throw CliException.Usage($"A certificate or a key is malformed; 'openssl x509' shows which: {e.Message}");
+        }
+    });
 
     private int Report(ClusterAuthority authority, IReadOnlyList<string> names, bool json)
     {
@@ -107,25 +136,37 @@ internal sealed class CertificateCommands(Terminal terminal)
             w.WriteStartArray("created");
             foreach (var name in names) w.WriteStringValue(name);
             w.WriteEndArray();
+            if (authority.Folder.Replaced is { } copies) w.WriteString("replaced", copies);
         });
         else terminal.Out.WriteLine($"Created in {folder}: {string.Join(", ", names.Select(name => $"{name}.crt"))}");
+        if (!json && authority.Folder.Replaced is { } replaced)
+            terminal.Error.WriteLine($"The earlier files are in {replaced}: delete them when the new ones work.");
+        if (names[0] != CertificateFolder.Authority
+            && ExpiryOf(authority.Folder.Read(names[0]), authority.Folder.Authorities()) is (var end, { } issuer))
+            Print.Warning(
+                terminal, $"The CA '{issuer}' expires on {end:yyyy-MM-dd}, and its certificates with it.", json);
         return ExitCode.Ok;
     }
 
-    private void Line(string name, X509Certificate2 certificate, bool json)
+    /// <param name="bundle">A certificate, and then its intermediate CAs.</param>
+    private static CertificateExpiry ExpiryOf(X509Certificate2[] bundle, X509Certificate2Collection authorities) =>
+        CertificateChain.Of(bundle[0], bundle, authorities).Expiry;
+
+    private void Line(string name, X509Certificate2[] bundle, X509Certificate2Collection authorities, bool json)
     {
-        var hosts = CertificateMaker.NamesIn(certificate);
-        var left = certificate.NotAfter - terminal.Time.GetUtcNow();
+        var hosts = CertificateMaker.NamesIn(bundle[0]);
+        var expiry = ExpiryOf(bundle, authorities);
+        var when = When(expiry.Time - terminal.Time.GetUtcNow()) + (expiry.Authority is null ? "" : ", with its CA");
         if (json) Print.Json(terminal.Out, w =>
         {
             w.WriteString("name", name);
-            w.WriteString("expires", new DateTimeOffset(certificate.NotAfter).ToUniversalTime());
+            w.WriteString("expires", expiry.Time);
             w.WriteStartArray("hosts");
             foreach (var host in hosts) w.WriteStringValue(host);
             w.WriteEndArray();
         });
         else terminal.Out.WriteLine(
-            $"{name}  expires {certificate.NotAfter:yyyy-MM-dd} ({When(left)})  {string.Join(' ', hosts)}".TrimEnd());
+            $"{name}  expires {expiry.Time:yyyy-MM-dd} ({when})  {string.Join(' ', hosts)}".TrimEnd());
     }
 
     private static string When(TimeSpan left) => left.TotalHours switch

@@ -37,13 +37,11 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         return Make(new("revert", does) { key, to, before, prefix, dryRun }, parsed =>
         {
             var (text, isPrefix) = KeyOrPrefix(parsed.GetValue(key), parsed.GetValue(prefix));
-            var (revision, now) = (parsed.GetValue(to), terminal.Time.GetUtcNow());
-            DateTimeOffset? time = parsed.GetValue(before) is { } given ? TimeArguments.ParseTime(given, now) : null;
+            var revision = parsed.GetValue(to);
+            var time = parsed.GetValue(before) is { } given ? TimeArguments.ParseTime(given) : null;
             if (revision is not null && time is not null) throw CliException.Usage("Use --to or --before, not both.");
             if (isPrefix && time is null)
                 throw CliException.Usage("--prefix needs --before, because each key has its own revisions.");
-            if (time > now + TimeSpan.FromMinutes(1))
-                throw CliException.Usage($"--before is in the future: it is now {TimeArguments.Text(now)}.");
             return new StoreCommand.Revert(text, revision, time, isPrefix, parsed.GetValue(dryRun));
         });
     }

@@ -29,7 +29,7 @@ internal static class LockCommands
         var command = new Command("lock", "Wait for a lock, and run a command while holding it.") { holding.Name };
         holding.AddTo(command);
         command.Options.Add(value);
-        return With(command, terminal, (parsed, client, cancellation) =>
+        return With(command, terminal, (parsed, client, _, cancellation) =>
         {
             var (name, _, words) = holding.Split(parsed, mayHaveValue: false);
             return new LockRun(terminal, client, name, ClientOptions.IsJson(parsed))
@@ -49,7 +49,7 @@ internal static class LockCommands
         var command = new Command("elect", "Wait to become the leader, or show who leads.") { holding.Name, value };
         holding.AddTo(command);
         command.Options.Add(watch);
-        return With(command, terminal, (parsed, client, cancellation) =>
+        return With(command, terminal, (parsed, client, _, cancellation) =>
         {
             var (name, given, words) = holding.Split(parsed, mayHaveValue: true);
             var (isCandidate, json) = (given is not null || words.Count > 0, ClientOptions.IsJson(parsed));
@@ -72,13 +72,14 @@ internal static class LockCommands
         };
         return With(
             new("locks", "List the locks and elections, with their holders and waiters.") { prefix }, terminal,
-            (parsed, client, cancellation) => new LockReport(terminal, client, ClientOptions.IsJson(parsed))
-                .ListAsync(Prefix.Of(parsed.GetValue(prefix) ?? ""), cancellation));
+            (parsed, client, clock, cancellation) => new LockReport(terminal, client, ClientOptions.IsJson(parsed))
+                .ListAsync(Prefix.Of(parsed.GetValue(prefix) ?? ""), clock, cancellation));
     }
 
     /// <summary>Runs the command on the .NET client, whose failures become exit codes.</summary>
     private static Command With(
-        Command command, Terminal terminal, Func<ParseResult, IKeyValueClient, CancellationToken, Task<int>> run)
+        Command command, Terminal terminal,
+        Func<ParseResult, IKeyValueClient, StoreClock, CancellationToken, Task<int>> run)
     {
         var shared = new ClientOptions();
         shared.AddTo(command);
@@ -90,7 +91,10 @@ internal static class LockCommands
             var options = new OrleansKvHttpOptions
             {
                 Retry = retry,
-                Access = connection.Client.Access,
+                Access = connection.Client.Access with
+                {
+                    Warn = problem => Print.Warning(terminal, problem, ClientOptions.IsJson(parsed)),
+                },
                 LearnNodes = connection is { Servers.Failover: true, Client.More: not null },
                 Recalled = (connection.Client.More as ContextServers)?.Saved,
             };
@@ -98,7 +102,8 @@ internal static class LockCommands
             using var client = new HttpKeyValueClient(options, null, terminal.Time, terminal.Random);
             try
             {
-                return await run(parsed, client, cancellation);
+                var clock = new StoreClock(connection.Client, connection.Servers, terminal.Time);
+                return await run(parsed, client, clock, cancellation);
             }
             catch (ArgumentException e) when (e.ParamName is "name" or "options" or "prefix")
             {

@@ -35,7 +35,7 @@ internal sealed class TokenCommands(Terminal terminal)
         role.AcceptOnlyFromAmong("read", "write", "admin");
         var prefix = new Option<string[]>("--prefix")
         {
-            Description = "Only keys that begin with this; may be repeated. Without it, all keys.",
+            Description = "Only keys that begin with this, such as app/; may be repeated. Without it, all keys.",
         };
         var application = ClientOptions.NewApplication();
         application.Description = "Only keys of this application.";
@@ -87,7 +87,12 @@ internal sealed class TokenCommands(Terminal terminal)
         Connection connection, string name, string role, string[] prefixes, string? file, bool json,
         CancellationToken cancellation)
     {
-        if (prefixes.Contains("")) Print.Warning(terminal, "--prefix is empty, so the token is for all keys.", json);
+        if (prefixes.Contains("")) throw CliException.Usage("--prefix is empty. If you mean every key, write '*'.");
+        // A node of 0.7 would take the star literally, so it is dropped here already.
+        prefixes = prefixes.Contains("*") ? [] : [.. prefixes.Select(Store.Prefix.Of).Select(PrefixPattern.Of)];
+        if (Path.Exists(file))
+            throw CliException.Usage(
+                $"{file} exists, and may be the only copy of a token: name a new file, and move it there afterwards.");
         var token = NewToken.Make();
         if (file is not null) token.Save(file); // first, so that a token that exists is never lost
         using var body = new MemoryStream();
@@ -148,6 +153,11 @@ internal sealed class TokenCommands(Terminal terminal)
         });
         else terminal.Out.WriteLine(Print.Visible(
             $"{Text("name")}  {Text("role")}  {(prefixes.Length == 0 ? "all keys" : string.Join(' ', prefixes))}"));
+        if (prefixes.FirstOrDefault(prefix => prefix.EndsWith('*')) is { } starred)
+            Print.Warning(
+                terminal,
+                $"In '{starred}' of the token '{Text("name")}', the star is part of the keys. If you meant a wildcard, "
+                + "create the token again.", json);
     }
 
     private static Argument<string> NameArgument() =>
@@ -186,7 +196,8 @@ internal sealed record NewToken(string Text)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using var file = new StreamWriter(path, options);
-        file.Write(Text + "\n");
+        using var file = new FileStream(path, options);
+        file.Write(Encoding.UTF8.GetBytes(Text + "\n"));
+        file.Flush(flushToDisk: true);
     }
 }

@@ -29,8 +29,6 @@ internal sealed partial class Examination(
     /// <summary>Seconds of uptime below which a node is new. A node needs some of them to join the others.</summary>
     private const double NewNode = 60;
 
-    private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(30);
-
     private static readonly TimeSpan CertificateAlarm = TimeSpan.FromDays(7);
 
     private readonly ClusterStatus[] _answers = [.. nodes.Select(node => node.Status).OfType<ClusterStatus>()];
@@ -138,8 +136,8 @@ internal sealed partial class Examination(
     private static string AdviceForSilence(SilenceKind? kind) => kind switch
     {
         SilenceKind.CertificateExpired =>
-            "Its certificate has expired, or a clock is wrong. Run 'kv certs renew', copy the files to the node,"
-            + " and start it if it has stopped.",
+            "Its certificate or its CA has expired, or a clock is wrong. Run 'kv certs renew' or replace the CA, copy"
+            + " the files to the node, and start it if it has stopped.",
         SilenceKind.CannotCheckToken =>
             "It runs, but cannot check the token without a majority. Start the other nodes, or repair the network.",
         _ => "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.",
@@ -216,10 +214,12 @@ internal sealed partial class Examination(
                 + " docs/redis.md, and set redisOversize to 'refuse'. The node's log names the clients.");
         foreach (var finding in Disk(node)) yield return finding;
         if (Backups(node) is { } backups) yield return backups;
-        if (node.CertificateExpires is { } expires && expires - now < CertificateWarning)
+        if (node.CertificateExpires is { } expires && expires - now < CertificateExpiry.Notice)
             yield return new(
                 $"The certificate of {name} expires on {expires.UtcDateTime:yyyy-MM-dd}.",
-                "Renew it with 'kv certs renew', and copy it to the node, which needs no restart.",
+                node.ExpiringAuthority is { } authority
+                    ? $"Its CA '{authority}' ends then, so replace the CA: docs/certificates.md has the steps."
+                    : "Renew it with 'kv certs renew', and copy it to the node, which needs no restart.",
                 expires - now < CertificateAlarm);
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Locks;
@@ -32,7 +33,7 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
         return ExitCode.Ok;
     }
 
-    public async Task<int> ListAsync(string prefix, CancellationToken cancellation)
+    public async Task<int> ListAsync(string prefix, StoreClock clock, CancellationToken cancellation)
     {
         var locks = new SortedDictionary<string, (KeyEntry? Held, int Waiters)>(StringComparer.Ordinal);
         await foreach (var entry in client.ListAsync(LockKeys.Prefix + prefix, values: true, cancellation))
@@ -55,7 +56,8 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
                 w.WriteNumber("waiters", waiters);
             });
             else rows.Add([
-                shown, holder is null ? None : $"{holder.Token}", Left(held?.ExpiresAt), $"{waiters}",
+                shown, holder is null ? None : $"{holder.Token}",
+                Text(await clock.UntilAsync(held?.ExpiresAt, cancellation)), $"{waiters}",
                 Print.Visible(holder?.Value ?? None)]);
         }
         if (rows.Count > 1) PrintTable(rows);
@@ -69,8 +71,8 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
         else terminal.Out.WriteLine(leader is null ? "(no leader)" : Print.Visible(leader.Value));
     }
 
-    private string Left(DateTimeOffset? expires) => expires is { } at
-        ? Math.Max(0, (at - terminal.Time.GetUtcNow()).TotalSeconds).ToString("0.0", CultureInfo.InvariantCulture)
+    private static string Text(TimeSpan? left) => left is { } span
+        ? Math.Max(0, span.TotalSeconds).ToString("0.0", CultureInfo.InvariantCulture)
         : None;
 
     private void PrintTable(List<string[]> rows)

@@ -84,8 +84,15 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         }
     }
 
-    private CliException Lost(LockLease lease, string consequence) => new(
-        ExitCode.LockLost,
-        $"The lock '{name}' was lost: "
-        + (lease.WasRemoved ? "its key was deleted or replaced." : "it was not renewed in time.") + consequence);
+    private CliException Lost(LockLease lease, string consequence)
+    {
+        var cause = lease switch
+        {
+            { WasRemoved: true } => "its key was deleted or replaced.",
+            { Refusal: { } refusal } => $"its renewal was refused. {refusal}",
+            { Failure: { } failure } => $"it was not renewed in time. {failure}",
+            _ => "it was not renewed in time.",
+        };
+        return new(ExitCode.LockLost, $"The lock '{name}' was lost: {cause}{consequence}");
+    }
 }

@@ -12,7 +12,7 @@ internal static class Prefix
     public static string Of(string text)
     {
         _ = Utf8Text.Encode(text, "The prefix");
-        return text.EndsWith('*') ? text[..^1] : text;
+        return PrefixPattern.ToPrefix(text);
     }
 
     /// <returns>A hint if nothing was found; null if the prefix does not look like a pattern.</returns>

@@ -75,7 +75,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     /// <param name="policy">Without an application, it is for that of the client.</param>
     public Task SetPolicyAsync(HistoryPolicy policy, CancellationToken cancellation)
     {
-        var prefix = policy.Prefix.EndsWith('*') ? policy.Prefix + "*" : policy.Prefix; // the node drops one star
+        var prefix = PrefixPattern.Of(policy.Prefix); // the node drops one star
         var target = $"{Policies}?prefix={Uri.EscapeDataString(prefix)}&count={policy.Count}"
             + (policy.Age is { } age ? string.Create(CultureInfo.InvariantCulture, $"&age={age.TotalSeconds}") : "");
         var request = Change(HttpMethod.Put, target) with { Application = policy.Application };

@@ -18,10 +18,20 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private IReadOnlyList<HistoryPolicy> _policies = [];
 
-    private DateTimeOffset Now => context.Terminal.Time.GetUtcNow();
+    /// <summary>The time of the store when the command began.</summary>
+    private DateTimeOffset _began;
+    private long _beganTimestamp;
+
+    private DateTimeOffset Now => _began + context.Terminal.Time.GetElapsedTime(_beganTimestamp);
+
+    private DateTimeOffset? Before => command.Before?.SeenAt(_began);
 
     public async Task RunAsync(CancellationToken cancellation)
     {
+        _began = await new StoreClock(context.Client, servers, context.Terminal.Time).NowAsync(cancellation);
+        _beganTimestamp = context.Terminal.Time.GetTimestamp();
+        if (Before > _began + TimeSpan.FromMinutes(1))
+            throw CliException.Usage($"--before is in the future: it is now {TimeArguments.Text(_began)}.");
         if (command.To is null)
         {
             var all = await _calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(HistoryJson.Unsupported);
@@ -63,8 +73,8 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     private async Task RevertPrefixAsync(CancellationToken cancellation)
     {
         const string Again = "Run the command again, with --before";
-        var before = TimeArguments.Text(command.Before!.Value);
-        if (PolicyCoverage.Of(command.Text, _policies, command.Before.Value, Now, isPrefix: true).Traceless is { } why)
+        var before = TimeArguments.Text(Before!.Value);
+        if (PolicyCoverage.Of(command.Text, _policies, Before.Value, Now, isPrefix: true).Traceless is { } why)
             Print.Warning(
                 context.Terminal, $"Keys that were deleted under this prefix may not be found. {why}", context.Json);
         try
@@ -139,12 +149,12 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
 
     private RevertTarget TargetOf(Key key, KeyHistory history) => command switch
     {
-        { Before: { } time } => RevertTarget.Before(time, history, CoverageOf(key.Text)),
+        { Before: { } time } => RevertTarget.Before(time.SeenAt(_began), history, CoverageOf(key.Text)),
         { To: { } revision } => new RevertTarget.Kept(HistoryOperations.Find(key.Text, history, revision)),
         _ => RevertTarget.BeforeLast(history, _policies.Any(policy => PolicyCoverage.Covers(policy, key.Text))),
     };
 
-    private PolicyCoverage CoverageOf(string keys) => PolicyCoverage.Of(keys, _policies, command.Before!.Value, Now);
+    private PolicyCoverage CoverageOf(string keys) => PolicyCoverage.Of(keys, _policies, Before!.Value, Now);
 
     private async Task<Outcome> RevertAsync(Key key, KeyHistory history, CancellationToken cancellation)
     {
@@ -230,7 +240,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
             return;
         }
         var counts = _counts.Where(count => count.Value > 0).Select(count => $"{count.Value:N0} {Word(count.Key)}");
-        var next = $" Nothing was written. To revert, use --before {TimeArguments.Text(command.Before!.Value)}.";
+        var next = $" Nothing was written. To revert, use --before {TimeArguments.Text(Before!.Value)}.";
         context.Terminal.Error.WriteLine($"{string.Join(", ", counts)}.{(command.IsDryRun ? next : "")}");
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
@@ -79,7 +80,6 @@ internal sealed class SingleKeyOperations(CommandContext context)
             $"{(context.IsPrompt ? "'GET key > file'" : "--raw")} writes them unchanged");
     }
 
-    /// <summary>By this machine's clock; the key expires by the cluster's.</summary>
     public async Task ShowTimeToLiveAsync(
         StoreCommand.TimeToLive command, ServerChoice servers, CancellationToken cancellation)
     {
@@ -87,7 +87,8 @@ internal sealed class SingleKeyOperations(CommandContext context)
         var reply = await context.SendAsync(servers, request, command.Key, cancellation);
         using var answer = JsonDocument.Parse(reply.Body, ValueJson.Deep);
         var expires = ValueJson.ExpiryOf(answer.RootElement);
-        var left = expires - context.Terminal.Time.GetUtcNow();
+        var clock = new StoreClock(context.Client, servers, context.Terminal.Time);
+        var left = await clock.UntilAsync(expires, cancellation);
         var seconds = left is { } span ? Math.Max(0, Math.Round(span.TotalSeconds, 1)) : (double?)null;
         if (context.Json) Print.TimeToLive(context.Out, command.Key, seconds, expires);
         else context.Out.WriteLine(

@@ -79,7 +79,7 @@ internal abstract record StoreCommand
     /// <summary>Without a revision or a time, it undoes the last change.</summary>
     /// <param name="Text">A key, or a prefix, which needs a time.</param>
     public sealed record Revert(
-        string Text, long? To = null, DateTimeOffset? Before = null, bool IsPrefix = false, bool IsDryRun = false)
+        string Text, long? To = null, PastTime? Before = null, bool IsPrefix = false, bool IsDryRun = false)
         : StoreCommand;
 
     /// <param name="Text">A key or a prefix.</param>

@@ -16,11 +16,12 @@ internal static class TimeArguments
 
     /// <summary>A time needs its zone: a wrong guess would undo hours of changes too many or too few.</summary>
     /// <exception cref="CliException">The text is neither a time with a zone nor an age.</exception>
-    public static DateTimeOffset ParseTime(string text, DateTimeOffset now)
+    public static PastTime ParseTime(string text)
     {
-        if (AgeIn(text) is { } age) return now - age;
-        return Timestamp.Parse(text)
-            ?? throw CliException.Usage(
+        if (AgeIn(text) is { } age) return new(null, age);
+        return Timestamp.Parse(text) is { } time
+            ? new(time, TimeSpan.Zero)
+            : throw CliException.Usage(
                 $"'{Print.Visible(text)}' is not a time with a zone. Write 2030-01-31T12:00:00Z as 'kv history' does, "
                 + "or 2030-01-31T13:00+01:00, or 15m for fifteen minutes ago.");
     }
@@ -40,4 +41,10 @@ internal static class TimeArguments
         && count > 0 && count * each <= Limits.TimeToLive.TotalSeconds
             ? TimeSpan.FromSeconds(count * each)
             : null;
+}
+
+/// <summary>A time as the user gave it: exactly, or as an age, which counts back from the time of the store.</summary>
+internal sealed record PastTime(DateTimeOffset? Exact, TimeSpan Age)
+{
+    public DateTimeOffset SeenAt(DateTimeOffset now) => Exact ?? now - Age;
 }

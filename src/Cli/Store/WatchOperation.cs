@@ -19,6 +19,7 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
         new(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(25), new RetryPolicy());
 
     private readonly WatchPrinter _printer = new(terminal, json);
+    private readonly WatchOutage _outage = new();
     private readonly Dictionary<string, string> _reasons = [];
     private readonly long _begin = terminal.Time.GetTimestamp();
     private bool _everOpened;
@@ -31,7 +32,8 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
         if (Prefix.Advice(command.Prefix) is not null)
             _printer.Note(
                 $"keys that begin with '{Print.Visible(command.Prefix)}': only a * at the end is a pattern");
-        using var attempts = new Attempts(terminal.Time, access: client.Access);
+        var access = client.Access with { Warn = problem => Print.Warning(terminal, problem, json) };
+        using var attempts = new Attempts(terminal.Time, access: access);
         var next = servers.Servers[0];
         var loop = new WatchLoop(
             attempts, Timing, terminal.Time, terminal.Random, () => next, left => next = After(left, servers),
@@ -55,6 +57,8 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
 
     private void Show(WatchStep step, ServerChoice servers)
     {
+        if (_outage.Note(step) is { } reasons && _everOpened)
+            Print.Warning(terminal, $"The watch cannot reconnect, and keeps trying ({reasons}).", json);
         switch (step)
         {
             case WatchStep.Opened(var server):
@@ -104,6 +108,7 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         if (e.Kind is "put" or "delete" or "expire" or "clear") Changes++;
         if (json) PrintJson(e);
         else if (Line(e) is { } line) terminal.Out.WriteLine(line);
+        else if (Remark(e) is { } remark) Note(remark);
     }
 
     /// <summary>About the watch itself; on standard error, because it is not an event.</summary>
@@ -121,10 +126,14 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         "gap" => $"gap {Key(e)}: changes up to revision {e.Data.GetProperty("revision")} are missing. "
             + Print.Visible(ValueJson.Text(e.Data, "reason") ?? ""),
         "clear" => "clear: every key is deleted",
-        "ready" => Dim("(watching; Ctrl-C ends it)"),
-        "resync" => Dim(
-            $"(some changes were missed; everything that exists follows: {ValueJson.Text(e.Data, "reason")})"),
-        "synced" => Dim("(that was everything; changes follow)"),
+        _ => null,
+    };
+
+    private static string? Remark(WatchStep.Event e) => e.Kind switch
+    {
+        "ready" => "watching; Ctrl-C ends it",
+        "resync" => $"some changes were missed; everything that exists follows: {ValueJson.Text(e.Data, "reason")}",
+        "synced" => "that was everything; changes follow",
         _ => null,
     };
 

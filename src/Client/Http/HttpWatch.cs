@@ -9,6 +9,7 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
     private const string Name = "watch";
 
     private readonly WatchConnection _connection = new(options);
+    private readonly WatchOutage _outage = new();
 
     /// <exception cref="RequestRefusedException">No key can begin with the prefix.</exception>
     public async IAsyncEnumerable<StoreEvent> RunAsync(
@@ -26,6 +27,7 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
     /// <returns>Null for what is not an event of the store.</returns>
     private StoreEvent? EventOf(WatchStep step)
     {
+        if (_outage.Note(step) is { } reasons) pool.Logger.WatchCannotConnect(prefix, reasons);
         switch (step)
         {
             case WatchStep.Event e:

@@ -31,7 +31,12 @@ internal sealed class NodePool : IDisposable
         _given = [.. options.Nodes.Select(n => Server.FromAddress(n)!)];
         random.Shuffle(_given);
         (_servers, _later) = (_given, () => _servers);
-        var access = options.Access ?? new(options.CaFile, options.Token) { Application = options.Application };
+        var access = options.Access ?? new(options.CaFile, options.Token)
+        {
+            Application = options.Application,
+            TokenFile = options.TokenFile is { } file ? new(file) : null,
+            Warn = logger.CredentialProblem,
+        };
         (_application, _prefersOwner) = (access.Application, options.PreferOwner);
         _sender = new(
             new(options.Retry, time, random)

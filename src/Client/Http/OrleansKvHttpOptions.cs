@@ -66,7 +66,7 @@ public sealed class OrleansKvHttpOptions
 
     /// <summary>
     /// A file with the certificates of the cluster's CA (ca.crt), for nodes with TLS. Null: the CAs that the operating
-    /// system trusts. Not used with <see cref="CreateHandler"/>.
+    /// system trusts. Read again for each new connection. Not used with <see cref="CreateHandler"/>.
     /// </summary>
     public string? CaFile { get; set; }
 
@@ -76,6 +76,13 @@ public sealed class OrleansKvHttpOptions
     /// </summary>
     [TokenOverTls]
     public string? Token { get; set; }
+
+    /// <summary>
+    /// A file with the token, in place of <see cref="Token"/>. The client notices within a second that the file has
+    /// changed, so the token can be rotated without a restart.
+    /// </summary>
+    [TokenOverTls]
+    public string? TokenFile { get; set; }
 
     /// <summary>
     /// Creates the handler that sends the requests, for example with a proxy, certificates or an
@@ -134,10 +141,17 @@ internal sealed class TokenOverTlsAttribute : ValidationAttribute
     {
         if (value is not string token) return null;
         var name = validationContext.DisplayName;
-        if (token.Length == 0 || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
+        var options = (OrleansKvHttpOptions)validationContext.ObjectInstance;
+        if (validationContext.MemberName == nameof(options.TokenFile))
+        {
+            if (options.Token is not null) return new($"{name} and Token are both set: remove one.");
+            if (token.Length == 0) return new($"{name} is empty: name a file, or remove it.");
+        }
+        else if (!TokenFile.IsToken(token))
+        {
             return new($"{name} is not a token: it must be printable ASCII without spaces or line breaks.");
-        var nodes = ((OrleansKvHttpOptions)validationContext.ObjectInstance).Nodes;
-        return nodes.FirstOrDefault(n => Server.FromAddress(n) is { IsEncrypted: false }) is { } open
+        }
+        return options.Nodes.FirstOrDefault(n => Server.FromAddress(n) is { IsEncrypted: false }) is { } open
             ? new($"{name} is sent over TLS only: write https:// before '{Server.Masked(open)}'.")
             : null;
     }

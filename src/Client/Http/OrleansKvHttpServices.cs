@@ -108,7 +108,7 @@ internal sealed class HttpSettings
     public static readonly string[] Names =
     [
         nameof(Nodes), nameof(Retry), nameof(WatchSilence), nameof(CaFile), nameof(Token), nameof(Application),
-        nameof(LearnNodes), nameof(PreferOwner),
+        nameof(LearnNodes), nameof(PreferOwner), nameof(TokenFile),
     ];
 
     public IList<string> Nodes { get; } = [];
@@ -120,6 +120,8 @@ internal sealed class HttpSettings
     public string? CaFile { get; set; }
 
     public string? Token { get; set; }
+
+    public string? TokenFile { get; set; }
 
     public string? Application { get; set; }
 
@@ -137,6 +139,7 @@ internal sealed class HttpSettings
         foreach (var node in settings.Nodes) options.Nodes.Add(node);
         (options.Retry, options.WatchSilence) = (settings.Retry, settings.WatchSilence);
         (options.CaFile, options.Token) = (settings.CaFile ?? options.CaFile, settings.Token ?? options.Token);
+        options.TokenFile = settings.TokenFile ?? options.TokenFile;
         options.Application = settings.Application ?? options.Application;
         if (settings.LearnNodes is { } learns) options.LearnNodes = learns;
         options.PreferOwner = settings.PreferOwner ?? options.PreferOwner;

@@ -21,7 +21,7 @@ public static class OrleansKvConfiguration
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(client);
-        return builder.Add(new Source(client, Key.CheckPrefix(prefix), optional));
+        return builder.Add(new Source(client, PrefixPattern.ToPrefix(Key.CheckPrefix(prefix)), optional));
     }
 
     private sealed class Source(IKeyValueClient client, string prefix, bool optional) : IConfigurationSource

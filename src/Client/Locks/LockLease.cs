@@ -82,6 +82,12 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>The lease was lost because its key was deleted or replaced, not because its time ran out.</summary>
     internal bool WasRemoved { get; private set; }
 
+    /// <summary>Why the store refuses the renewals, such as a revoked token; null if it does not.</summary>
+    internal string? Refusal { get; private set; }
+
+    /// <summary>Why the last renewal failed in another way; null if it succeeded.</summary>
+    internal string? Failure { get; private set; }
+
     private TimeProvider Time => _options.TimeProvider;
 
     private TimeSpan Period => TimeSpan.FromTicks(Math.Min(_options.Validity.Ticks / 3, LongestPeriod.Ticks));
@@ -214,14 +220,22 @@ public sealed class LockLease : IAsyncDisposable
         {
             if (await _claim.RenewAsync(TimeSpan.FromTicks(maxWait), _ended.Token).ConfigureAwait(false))
             {
+                Refusal = Failure = null;
                 Renewed?.Invoke();
                 return true;
             }
             EndAsRemoved();
         }
+        catch (RequestRefusedException e)
+        {
+            // The lock is held until its deadline, and a new token may arrive before that.
+            if (Refusal is null) (_client as IChangeClient)?.Logger?.RenewalRefused(Name, e.Message);
+            Refusal = e.Message;
+        }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // Whatever the cause, the deadline decides.
+            if (e is KeyValueException) Failure = e.Message;
         }
         return false;
     }

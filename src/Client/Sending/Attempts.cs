@@ -23,7 +23,9 @@ internal sealed class Attempts : IDisposable
     public Attempts(TimeProvider time, HttpMessageHandler? handler = null, Access? access = null)
     {
         (_time, _access, _isOwnHandler) = (time, access ?? Access.None, handler is null);
-        _http = new(handler ?? NewHandler(_access), disposeHandler: handler is null);
+        handler ??= NewHandler(_access);
+        if (_access.TokenFile is { } file) handler = new TokenFileHandler(handler, file, time, _access.Warn);
+        _http = new(handler, disposeHandler: _isOwnHandler);
     }
 
     public TimeProvider Time => _time;
@@ -131,7 +133,8 @@ internal sealed class Attempts : IDisposable
             server, (int)response.StatusCode, body, ContentType(response.Content.Headers),
             AnswerOrigin.RevisionIn(response.Headers.ETag?.Tag), RetryAfter(response.Headers.RetryAfter))
         {
-            ExpiresAt = ExpiryOf(response),
+            ExpiresAt = TimeIn(response, "Expires-At"),
+            StoreTime = TimeIn(response, "Store-Time"),
             Received = response.Headers.NonValidated.TryGetValues("Idempotency-Received", out var at) ? $"{at}" : null,
             IsLast = response.Headers.ConnectionClose == true,
             IsMarked = AnswerOrigin.AreMarked(response.Headers),
@@ -183,7 +186,7 @@ internal sealed class Attempts : IDisposable
         AllowAutoRedirect = false,
         ConnectTimeout = TimeSpan.FromSeconds(2),
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-        SslOptions = access.TlsOptions(),
+        ConnectCallback = access.CaFile is { } file ? new ClientTls(file, access).ConnectAsync : null,
     };
 
     private TimeSpan? RetryAfter(RetryConditionHeaderValue? header) =>
@@ -193,10 +196,10 @@ internal sealed class Attempts : IDisposable
     private static string? ContentType(HttpContentHeaders headers) =>
         headers.NonValidated.TryGetValues("Content-Type", out var values) ? values.ToString() : null;
 
-    private static DateTimeOffset? ExpiryOf(HttpResponseMessage response) =>
-        response.Headers.TryGetValues("Expires-At", out var values)
-        && DateTimeOffset.TryParse(values.First(), null, out var expires)
-            ? expires
+    private static DateTimeOffset? TimeIn(HttpResponseMessage response, string header) =>
+        response.Headers.TryGetValues(header, out var values)
+        && DateTimeOffset.TryParse(values.First(), null, out var time)
+            ? time
             : null;
 
     private static bool NeverSent(HttpRequestException e) => e.HttpRequestError

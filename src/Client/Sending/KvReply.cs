@@ -16,6 +16,9 @@ internal sealed record KvReply(
     /// <summary>The node closes the connection after it, as it does while it stops.</summary>
     public bool IsLast { get; init; }
 
+    /// <summary>The time by which keys expire, which a ready node sends with its status.</summary>
+    public DateTimeOffset? StoreTime { get; init; }
+
     /// <summary>Where a redirect leads.</summary>
     public Uri? Location { get; init; }
 

@@ -9,6 +9,9 @@ namespace OrleansKv;
 /// </summary>
 public static class DurableFile
 {
+    /// <summary>Follows the name of a file while it is written. A file that has such a name is deleted.</summary>
+    public const string Unfinished = ".new";
+
     private const int NotSupported = 22; // EINVAL: some network file systems cannot sync a folder
     private const int CloseOnExec = 0x80000; // of Linux
 
@@ -21,7 +24,7 @@ public static class DurableFile
     /// <inheritdoc cref="WritePrivate(string, string)"/>
     public static void WritePrivate(string path, byte[] content)
     {
-        var whole = path + ".new";
+        var whole = path + Unfinished;
         File.Delete(whole);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;

@@ -8,16 +8,25 @@ namespace OrleansKv;
 /// </summary>
 public sealed class ClusterCertificates
 {
+    /// <summary>Far more than the issuing CAs of one company, old and new.</summary>
+    private const int MaxIntermediates = 64;
+
     private readonly CertificateOwner _owner;
     private readonly string[] _paths;
     private volatile CertificateSet _current;
+
+    /// <summary>
+    /// The intermediate CAs of the certificates that were accepted, the most recently used last; also their lock. Only
+    /// a full handshake has them, but a resumed session and an open connection are checked too.
+    /// </summary>
+    private readonly OrderedDictionary<string, X509Certificate2> _intermediates = [];
 
     private ClusterCertificates(CertificateOwner owner, string folder)
     {
         _owner = owner;
         var file = (owner.IsClient ? "client-" : "") + owner.Name;
         _paths = [.. new[] { "ca.crt", file + ".crt", file + ".key" }.Select(name => Path.Combine(folder, name))];
-        _current = CertificateSet.Load(_paths, owner);
+        _current = new(ReadFiles(), owner);
     }
 
     /// <summary>The certificate of an Orleans client: it is allowed everything.</summary>
@@ -34,15 +43,19 @@ public sealed class ClusterCertificates
 
     internal CertificateSet Current => _current;
 
-    internal DateTimeOffset Expires => new(_current.Own.NotAfter);
+    internal DateTimeOffset Expires => _current.Expiry.Time;
+
+    /// <summary>Why <see cref="Newest"/> last kept the old certificates; null if it could use the files.</summary>
+    internal string? FileProblem { get; private set; }
 
     /// <summary>Reads the files again; if the new ones cannot be used, the old ones stay in use.</summary>
     /// <returns>Whether there are new certificates.</returns>
     /// <exception cref="IOException">A file cannot be read, or the new certificate cannot be used.</exception>
     internal bool Refresh()
     {
-        if (CertificateSet.Read(_paths).SequenceEqual(_current.Texts)) return false;
-        _current = CertificateSet.Load(_paths, _owner);
+        var files = ReadFiles();
+        if (_current.IsMadeOf(files)) return false;
+        _current = new(files, _owner);
         return true;
     }
 
@@ -52,21 +65,28 @@ public sealed class ClusterCertificates
         try
         {
             Refresh();
+            FileProblem = null;
         }
-        catch (IOException)
+        catch (IOException e)
         {
-            // The next connection tries again.
+            FileProblem = e.Message; // the next connection tries again
         }
         return _current;
     }
 
+    /// <param name="handshake">The chain that TLS passes to its callback, with what the other side has sent.</param>
     /// <returns>Who presents this certificate; null unless it is a valid one of this cluster.</returns>
-    internal CertificateOwner? OwnerOf(X509Certificate? remote) => remote switch
+    internal CertificateOwner? OwnerOf(X509Certificate? remote, X509Chain? handshake = null)
     {
-        null => null,
-        X509Certificate2 certificate => _current.OwnerOf(certificate, _owner.Cluster),
-        _ => _current.OwnerOf(new(remote), _owner.Cluster),
-    };
+        if (remote is null) return null;
+        var certificate = remote as X509Certificate2 ?? new(remote);
+        List<X509Certificate2> intermediates = [.. handshake?.ChainPolicy.ExtraStore ?? []];
+        lock (_intermediates) intermediates.AddRange(_intermediates.Values.Reverse());
+        var chain = CertificateChain.Of(certificate, intermediates, _current.Authorities);
+        if (chain.Problem is not null || CertificateOwner.In(certificate, _owner.Cluster) is not { } owner) return null;
+        foreach (var intermediate in chain.Intermediates) Remember(intermediate);
+        return owner;
+    }
 
     /// <summary>Trusts only these authorities. Nothing that a certificate names is downloaded.</summary>
     internal static X509ChainPolicy Trust(X509Certificate2Collection authorities)
@@ -77,7 +97,20 @@ public sealed class ClusterCertificates
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };
-        policy.CustomTrustStore.AddRange(authorities);
+        // A CA that was extended has two certificates for one key, and the first that fits is taken.
+        policy.CustomTrustStore.AddRange(authorities.OrderByDescending(authority => authority.NotAfter).ToArray());
         return policy;
+    }
+
+    private CertificateFile[] ReadFiles() => Array.ConvertAll(_paths, CertificateFile.Read);
+
+    private void Remember(X509Certificate2 intermediate)
+    {
+        lock (_intermediates)
+        {
+            _intermediates.Remove(intermediate.Thumbprint);
+            _intermediates.Add(intermediate.Thumbprint, intermediate);
+            if (_intermediates.Count > MaxIntermediates) _intermediates.RemoveAt(0);
+        }
     }
 }

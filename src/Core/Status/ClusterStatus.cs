@@ -42,8 +42,13 @@ public sealed record ClusterStatus(
     internal ClusterStatus OrProblem(string code, string? text) =>
         Problem is null && text is not null ? this with { Problem = text, ProblemCode = code } : this;
 
-    /// <summary>When the certificate of the node that answers expires; null without TLS.</summary>
+    /// <summary>When the certificate of the node that answers, or a CA above it, expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpires { get; init; }
+
+    /// <summary>
+    /// The subject of the CA that ends at <see cref="CertificateExpires"/>; null if the node's certificate ends first.
+    /// </summary>
+    public string? ExpiringAuthority { get; init; }
 
     /// <summary>
     /// What the node that answers may send and store. It is raised once all nodes run a program that knows the next

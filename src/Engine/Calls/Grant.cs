@@ -32,5 +32,7 @@ public sealed record Grant(string Holder, Role Role, IReadOnlyList<string> Prefi
 
     /// <returns>For the answer that refuses a request: "write, app/".</returns>
     public override string ToString() =>
-        string.Join(", ", Prefixes.Prepend(Role.ToString().ToLowerInvariant()));
+        string.Join(", ", Prefixes.Select(Describe).Prepend(Role.ToString().ToLowerInvariant()));
+
+    private static string Describe(string prefix) => prefix.EndsWith('*') ? $"{prefix} (with a literal star)" : prefix;
 }

@@ -36,10 +36,13 @@ public sealed record TokenDraft(
     /// An application is stored as a prefix: a node of an older version would ignore a member of its own, and take
     /// the token for one without limits.
     /// </summary>
-    internal AccessToken ToToken(DateTimeOffset now) => new(
-        Name!, Hash!, Role,
-        Application is { } name
-            ? [.. (Prefixes ?? []).DefaultIfEmpty("").Select(prefix => Applications.PrefixOf(name) + prefix)]
-            : Prefixes ?? [],
-        now);
+    internal AccessToken ToToken(DateTimeOffset now)
+    {
+        // The star is resolved here and never when a token is checked, so no stored token gains a right.
+        string[] prefixes = [.. (Prefixes ?? []).Select(PrefixPattern.ToPrefix)];
+        if (prefixes.Contains("")) prefixes = [];
+        if (Application is { } name)
+            prefixes = [.. prefixes.DefaultIfEmpty("").Select(prefix => Applications.PrefixOf(name) + prefix)];
+        return new(Name!, Hash!, Role, prefixes, now);
+    }
 }

@@ -2,11 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Hosting.Network;
 
-/// <summary>Picks up new certificates while the node runs, and warns before the one in use expires.</summary>
+/// <summary>Picks up new certificates while the node runs, and warns before its own or a CA expires.</summary>
 internal sealed class CertificateMonitor : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Warning = TimeSpan.FromDays(30);
     private static readonly TimeSpan WarningPause = TimeSpan.FromDays(1);
 
     private readonly NodeId _node;
@@ -47,8 +46,12 @@ internal sealed class CertificateMonitor : IDisposable
     private void WarnOfExpiry()
     {
         var now = _time.GetUtcNow();
-        if (_certificates.Expires - now > Warning || now < _nextWarning) return;
+        var expiry = _certificates.Current.Expiry;
+        if (expiry.Time - now > CertificateExpiry.Notice || now < _nextWarning) return;
         _nextWarning = now + WarningPause;
-        Log.CertificateExpires(_log, _node, _certificates.Expires);
+        var advice = expiry.Authority is { } authority
+            ? $"its CA '{authority}' ends then, so replace the CA as in docs/certificates.md"
+            : $"'./kv certs renew {_node}' creates a new one";
+        Log.CertificateExpires(_log, _node, expiry.Time, advice);
     }
 }

@@ -69,7 +69,9 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
             UseProxy = false,
             AllowAutoRedirect = false,
         };
-        if (certificates is not null) handler.SslOptions = NodeTls.ToPeer(node, certificates);
+        if (certificates is not null)
+            handler.ConnectCallback = async (to, cancellation) => await TlsConnection.SecureAsync(
+                await ConnectAsync(to, cancellation), to, NodeTls.ToPeer(node, certificates), cancellation);
         return new(handler)
         {
             BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}"),

@@ -13,16 +13,15 @@ internal static partial class Log
         + " version, may connect to it")]
     public static partial void PeerRefused(ILogger log, string remote, string reason);
 
-    [LoggerMessage(107, LogLevel.Information, "{Node} uses a new certificate, valid until {Expires:yyyy-MM-dd HH:mm}")]
+    [LoggerMessage(107, LogLevel.Information, "{Node} uses a new certificate, valid until {Expires:u}")]
     public static partial void CertificateChanged(ILogger log, NodeId node, DateTimeOffset expires);
 
     [LoggerMessage(108, LogLevel.Error,
         "{Node} keeps its old certificate, because the new files cannot be used: {Reason}")]
     public static partial void CertificateRejected(ILogger log, NodeId node, string reason);
 
-    [LoggerMessage(109, LogLevel.Warning,
-        "The certificate of {Node} expires at {Expires:yyyy-MM-dd HH:mm}; './kv certs renew {Node}' creates a new one")]
-    public static partial void CertificateExpires(ILogger log, NodeId node, DateTimeOffset expires);
+    [LoggerMessage(109, LogLevel.Warning, "The certificate of {Node} expires at {Expires:u}; {Advice}")]
+    public static partial void CertificateExpires(ILogger log, NodeId node, DateTimeOffset expires, string advice);
 
     [LoggerMessage(143, LogLevel.Information,
         "{Node} restores {Keys} keys from {File}, a backup of {Taken:u}. If stopped, it begins again")]

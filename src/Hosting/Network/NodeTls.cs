@@ -16,14 +16,14 @@ public static class NodeTls
     /// <summary>A client that is slower holds a socket for nothing.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The TLS options for a connection to another node.</summary>
+    /// <summary>The TLS options for one connection to another node, with the current certificate.</summary>
     /// <param name="node">The node whose certificate the other side must have, whatever its address is.</param>
     public static SslClientAuthenticationOptions ToPeer(NodeId node, ClusterCertificates certificates) => new()
     {
         EnabledSslProtocols = Protocols,
         CertificateChainPolicy = ClusterCertificates.Trust([]),
-        LocalCertificateSelectionCallback = (_, _, _, _, _) => certificates.Current.Own,
-        RemoteCertificateValidationCallback = (_, remote, _, _) => certificates.OwnerOf(remote)?.Node == node,
+        ClientCertificateContext = certificates.Current.Context,
+        RemoteCertificateValidationCallback = (_, remote, sent, _) => certificates.OwnerOf(remote, sent)?.Node == node,
     };
 
     /// <summary>Only nodes of the cluster may connect.</summary>
@@ -62,8 +62,8 @@ public static class NodeTls
                 ClientCertificateRequired = true, // asked for; the callback decides
                 CertificateChainPolicy = ClusterCertificates.Trust([]),
                 EnabledSslProtocols = Protocols,
-                RemoteCertificateValidationCallback = (_, remote, _, _) =>
-                    isAccepted(handshake.Connection, certificates.OwnerOf(remote)),
+                RemoteCertificateValidationCallback = (_, remote, sent, _) =>
+                    isAccepted(handshake.Connection, certificates.OwnerOf(remote, sent)),
             }),
         };
 }

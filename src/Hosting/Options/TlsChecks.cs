@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
@@ -34,11 +33,10 @@ public static class TlsChecks
         }
         catch (IOException e)
         {
-            // 'certs create' refuses to replace a certificate, even one that has expired.
-            var advice = e.InnerException is CryptographicException
-                ? $"'./kv certs renew {node}' creates a new one"
-                : "'./kv certs create' creates certificates";
-            throw new StartException($"{e.Message.TrimEnd('.')}; {advice}", e);
+            var advice = e is FileNotFoundException or DirectoryNotFoundException
+                ? "; './kv certs create' creates certificates"
+                : ""; // the message has its own
+            throw new StartException(e.Message.TrimEnd('.') + advice, e);
         }
     }
 }

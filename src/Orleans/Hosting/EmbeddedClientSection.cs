@@ -27,11 +27,13 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
 
     /// <summary>How a process without a replica reaches the nodes.</summary>
     /// <param name="addresses">The addresses of the HTTP API, as "host:port".</param>
-    public static OrleansKvHttpOptions ClientOf(IEnumerable<string> addresses, string? certificateFolder, string? token)
+    public static OrleansKvHttpOptions ClientOf(
+        IEnumerable<string> addresses, string? certificateFolder, string? token, string? tokenFile)
     {
         var options = new OrleansKvHttpOptions
         {
             Token = token,
+            TokenFile = tokenFile,
             CaFile = certificateFolder is null ? null : Path.Combine(certificateFolder, "ca.crt"),
         };
         foreach (var address in addresses)
@@ -54,7 +56,7 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
         if (nodes.Length == 0) throw Invalid("Nodes is missing: give it the same entries as in the silos.");
         return ClientOf(
             nodes.Select(node => $"{node.Host}:{HttpPortOf(node.Port, nodes[0].Port, httpPort)}"),
-            Text("CertificateFolder"), Text("Token"));
+            Text("CertificateFolder"), Text("Token"), Text("TokenFile"));
 
         string? Text(string option) => section[option] is { Length: > 0 } text ? text : null;
 

@@ -24,7 +24,7 @@ internal static class ProviderSections
     private static readonly string[] Names =
     [
         "ProviderType", "Nodes", "Token", "CaFile", "Retry", "ConnectionString", "ConnectionName", "ServiceKey",
-        "LearnNodes", "PreferOwner",
+        "LearnNodes", "PreferOwner", "TokenFile",
     ];
 
     /// <param name="more">The names that only this kind of provider has.</param>
@@ -40,6 +40,7 @@ internal static class ProviderSections
             foreach (var node in nodes.Value is { Length: > 0 } list ? Split(list, ',') : nodes.Get<string[]>() ?? [])
                 http.Nodes.Add(node);
             (http.Token, http.CaFile) = (section["Token"] ?? http.Token, section["CaFile"] ?? http.CaFile);
+            http.TokenFile = section["TokenFile"] ?? http.TokenFile;
             section.GetSection("Retry").Bind(http.Retry);
             if (section.GetValue<bool?>("LearnNodes") is { } learns) http.LearnNodes = learns;
             http.PreferOwner = section.GetValue("PreferOwner", http.PreferOwner);
@@ -76,6 +77,9 @@ internal static class ProviderSections
                     break;
                 case "TOKEN":
                     http.Token = pair[1];
+                    break;
+                case "TOKENFILE":
+                    http.TokenFile = pair[1];
                     break;
                 case "CAFILE":
                     http.CaFile = pair[1];

@@ -7,6 +7,15 @@ namespace OrleansKv.Api.Tests.Security;
 public sealed class AuditTests : SecuredTest
 {
     [Fact]
+    public async Task A_method_that_a_path_does_not_take_is_not_logged()
+    {
+        foreach (var path in new[] { "/", "/_/health/ready", "/_/cluster", "/_/unknown" })
+            await SendAsync("admin", "OPTIONS", path);
+        await SendAsync("admin", "POST", "/_/health/live");
+        Assert.Empty(Node.Log.Audit);
+    }
+
+    [Fact]
     public async Task What_needs_an_admin_is_logged_with_the_name_of_the_token()
     {
         await SendAsync("admin", "POST", "/_/cluster?replace=C");

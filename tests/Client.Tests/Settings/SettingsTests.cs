@@ -28,6 +28,14 @@ public sealed class SettingsTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
+    public async Task A_prefix_may_end_with_a_star()
+    {
+        await _store.SetStringAsync("config/Name", "shop");
+        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddOrleansKv(_store, "config/*").Build();
+        Assert.Equal("shop", settings["Name"]);
+    }
+
+    [Fact]
     public async Task The_deeper_key_wins_in_any_case_and_a_tie_is_logged()
     {
         await _store.SetAsync("config/", new { logging = new { level = "Error", color = "red" } });

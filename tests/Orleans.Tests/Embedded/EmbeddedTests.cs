@@ -29,6 +29,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         { "DataFolder is missing", o => o.DataFolder = null },
         { "use ports from 1 to 65535", o => o.HttpPort = 65_535 },
         { "set CertificateFolder as well", o => o.Token = "secret" },
+        { "TokenFile and CertificateCluster are for TLS", o => o.TokenFile = "web.token" },
         { "'./kv certs create'", o => (o.CertificateFolder, o.CertificateCluster) = (o.DataFolder, "prod") },
         { "other machines could read", Expose },
     };
@@ -86,7 +87,9 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         TestCertificates.Create(_folder.Path, "shop");
         var (token, early) = (new string('t', 32), Build(0, 1, o => Secured(o)));
         await early.StartAsync().Soon(); // it has no token, as in the first moments of a cluster
-        var further = Build(0, 1, o => (Secured(o).Self, o.DataFolder, o.Token) = (null, null, token)).StartAsync();
+        var file = _folder["token"];
+        await File.WriteAllTextAsync(file, token + "\n");
+        var further = Build(0, 1, o => (Secured(o).Self, o.DataFolder, o.TokenFile) = (null, null, file)).StartAsync();
         await LoggedAsync("the nodes do not know its Token");
         await early.StopAsync().Soon();
         await Task.WhenAll(Build(0, 1, o => Secured(o).Token = token).StartAsync(), further).Soon();

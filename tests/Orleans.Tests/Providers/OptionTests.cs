@@ -19,6 +19,8 @@ public sealed class OptionTests(StoreCluster cluster) : ProviderTest(cluster)
     [InlineData("Clustering:ConnectionName", "kv", "set ConnectionStrings:kv")]
     [InlineData("Clustering:ConnectionString", "Password=x", "ConnectionString has an unknown setting")]
     [InlineData("Clustering:Token", "x", "is sent over TLS only")]
+    [InlineData("Clustering:TokenFile", "x", "TokenFile is sent over TLS only")]
+    [InlineData("Clustering:ConnectionString", "TokenFile=x", "TokenFile is sent over TLS only")]
     public async Task A_wrong_setting_fails_the_start_and_says_what_to_do(string name, string value, string message)
     {
         var error = await Assert.ThrowsAnyAsync<Exception>(() => StartAsync(builder =>

@@ -4,7 +4,7 @@ import { application, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 import { Refusal, run } from './message.js';
-import { keyCount, visible } from './text.js';
+import { keyCount, prefixOf, visible } from './text.js';
 
 const FIELDS = [
   ['prefix', 'Prefix', 'that begins with'], ['from', 'From this key (optional)', 'from'],
@@ -24,14 +24,16 @@ export function showDeletion(place, prefix, changed, close) {
     progress, failures,
     el('div', { class: 'actions' }, start, el('button', { type: 'button', onclick: close }, 'Close')));
   // An input drops line breaks, and what is left would name other keys.
-  form.elements.prefix.value = /[\r\n]/.test(prefix) ? '' : prefix;
+  form.elements.prefix.value = /[\r\n]/.test(prefix) ? '' : prefix.replace(/\*$/, '**');
   place.replaceChildren(form);
   form.elements.prefix.focus();
 
   function submit(event) {
     event.preventDefault();
     run(start, failures, async () => {
-      const range = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
+      const fields = new FormData(form);
+      fields.set('prefix', prefixOf(fields.get('prefix')));
+      const range = Object.fromEntries([...fields].filter(([, value]) => value));
       if (!range.prefix && !(range.from && range.to)) throw new Refusal('Enter a prefix, or both ends of a range.');
       if (await confirm(range)) await remove(range).finally(changed);
     });

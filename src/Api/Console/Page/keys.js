@@ -5,6 +5,7 @@ import { showDeletion } from './deletion.js';
 import { showCreation } from './editor.js';
 import { el } from './dom.js';
 import { showEntry } from './entry.js';
+import { prefixOf } from './text.js';
 import { Tree } from './tree.js';
 
 const TYPING = 250;
@@ -52,7 +53,7 @@ export function showKeys(main, key, signal) {
 
   function filter() {
     clearTimeout(typing);
-    typing = setTimeout(() => tree.show({ prefix: prefix.value, contains: part.value }), TYPING);
+    typing = setTimeout(() => tree.show({ prefix: prefixOf(prefix.value), contains: part.value }), TYPING);
   }
 
   function remove() {

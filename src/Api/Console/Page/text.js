@@ -62,3 +62,6 @@ export function visible(name) {
   return name.replace(HIDDEN, escaped).replace(/(\P{M})(\p{M}+)/gu, (both, letter, marks) =>
     both.normalize() === both ? both : letter + Array.from(marks, escaped).join(''));
 }
+
+/** A typed prefix may end with a star, as in kv: "app/*" means "app/", and "app/**" means "app/*". */
+export const prefixOf = pattern => pattern.replace(/\*$/, '');

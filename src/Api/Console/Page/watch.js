@@ -5,7 +5,7 @@ import { RequestError, newId } from './api.js';
 import { el, setText } from './dom.js';
 import { events } from './events.js';
 import { membersOf, shortJson } from './json.js';
-import { count, visible } from './text.js';
+import { count, prefixOf, visible } from './text.js';
 
 const KEPT = 300;
 const PREVIEW = 200;
@@ -72,7 +72,7 @@ export function showWatch(main, prefix, leaving) {
     running = new AbortController();
     setText(pause, 'Pause');
     hold();
-    follow(input.value, running.signal);
+    follow(prefixOf(input.value), running.signal);
   }
 
   /** Resumes after the last event, at this node when it is back, so that nothing is missed. */

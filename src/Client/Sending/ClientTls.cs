@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace OrleansKv.Client;
+
+/// <summary>Opens the connections of a client that has a CA file, each with the file as it is then.</summary>
+/// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
+internal sealed class ClientTls(string caFile, Access access)
+{
+    private readonly ReloadedFile<X509Certificate2Collection> _authorities =
+        new(caFile, content => new CertificateFile($"The CA file {caFile}", content).Certificates());
+
+    /// <summary>The last refusal of each node, so that its retries do not flood the log.</summary>
+    private readonly ConcurrentDictionary<string, string> _refusals = new();
+
+    /// <exception cref="AuthenticationException">The node's certificate was refused; the message says why.</exception>
+    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext target, CancellationToken cancellation)
+    {
+        var address = target.InitialRequestMessage.RequestUri!;
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(target.DnsEndPoint, cancellation).ConfigureAwait(false);
+            var connection = new NetworkStream(socket, ownsSocket: true);
+            if (address.Scheme != Uri.UriSchemeHttps) return connection;
+            return await TlsConnection.SecureAsync(connection, target, OptionsFor(address), cancellation)
+                .ConfigureAwait(false);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private SslClientAuthenticationOptions OptionsFor(Uri node)
+    {
+        var authorities = _authorities.Reload(access.Warn);
+        return new()
+        {
+            CertificateChainPolicy = ClusterCertificates.Trust(authorities),
+            ClientCertificateContext =
+                access.Certificate?.Invoke().ToContext(SslCertificateTrust.CreateForX509Collection(authorities)),
+            // A resumed session would show the certificate that the node had when the session began.
+            AllowTlsResume = false,
+            RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                Accept(node, ProblemOf(node, chain, errors, authorities)),
+        };
+    }
+
+    /// <returns>Null if the certificate is trusted.</returns>
+    private string? ProblemOf(
+        Uri node, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection authorities)
+    {
+        if (errors == SslPolicyErrors.None) return null;
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+            return $"its certificate is not for '{node.Host}' ({errors}): use another name of the node, or add this "
+                + "one with 'kv certs renew --host'";
+        if (errors != SslPolicyErrors.RemoteCertificateChainErrors
+            || chain is not { ChainElements.Count: > 0, ChainStatus.Length: > 0 })
+            return $"its certificate cannot be verified ({errors})";
+        // .NET insists on a root, but the file may hold an intermediate CA.
+        if (new CertificateChain(chain, authorities).Problem is not { } problem) return null;
+        return $"its certificate is refused: {problem}. {_authorities.Problem ?? $"The CA file is {caFile}"}";
+    }
+
+    /// <summary>Throws instead of returning false, after which .NET would only say that a callback refused.</summary>
+    private bool Accept(Uri node, string? problem)
+    {
+        if (problem is null)
+        {
+            _refusals.TryRemove(node.Authority, out _);
+            return true;
+        }
+        if (_refusals.GetValueOrDefault(node.Authority) != problem) access.Warn?.Invoke($"{node.Authority}: {problem}");
+        _refusals[node.Authority] = problem;
+        throw new AuthenticationException(problem);
+    }
+}

@@ -1,0 +1,100 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace OrleansKv;
+
+/// <summary>A certificate, the CAs above it, and whether they lead to a CA that is trusted.</summary>
+internal sealed class CertificateChain
+{
+    /// <summary>How .NET says that a chain does not end in a trusted, self-signed root.</summary>
+    private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+
+    private readonly X509Certificate2[] _links;
+
+    /// <param name="built">Built with the policy of <see cref="ClusterCertificates.Trust"/>.</param>
+    public CertificateChain(X509Chain built, X509Certificate2Collection authorities)
+    {
+        _links = [.. built.ChainElements.Select(element => element.Certificate)];
+        IsExpired = built.ChainPolicy.VerificationTime > Expiry.Time;
+        Problem = ProblemOf(built, authorities);
+    }
+
+    private CertificateChain(X509Certificate2 certificate, string problem)
+    {
+        _links = [certificate];
+        Problem = problem;
+    }
+
+    /// <summary>Why the certificate is not trusted, as a clause about it; null if it is trusted.</summary>
+    public string? Problem { get; }
+
+    public bool IsExpired { get; }
+
+    /// <summary>The CAs above the certificate, beginning with its issuer.</summary>
+    public IEnumerable<X509Certificate2> Issuers => _links.Skip(1);
+
+    /// <summary>The issuers without the root, which the other side must have anyway.</summary>
+    public IEnumerable<X509Certificate2> Intermediates => Issuers.Where(issuer => issuer.Subject != issuer.Issuer);
+
+    /// <summary>The earliest end in the chain. In a tie the CA is named: a renewal alone would not help.</summary>
+    public CertificateExpiry Expiry
+    {
+        get
+        {
+            var end = _links.Min(link => link.NotAfter);
+            return new(end.ToUniversalTime(), Issuers.LastOrDefault(issuer => issuer.NotAfter == end)?.Subject);
+        }
+    }
+
+    /// <param name="intermediates">May complete the chain, but are not trusted for being here.</param>
+    /// <param name="at">Null: now.</param>
+    public static CertificateChain Of(
+        X509Certificate2 certificate, IEnumerable<X509Certificate2> intermediates,
+        X509Certificate2Collection authorities, DateTimeOffset? at = null)
+    {
+        using var chain = new X509Chain { ChainPolicy = ClusterCertificates.Trust(authorities) };
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates.ToArray());
+        if (at is { } time) chain.ChainPolicy.VerificationTime = time.LocalDateTime;
+        try
+        {
+            var isExplained = chain.Build(certificate) || chain.ChainStatus.Length > 0;
+            return isExplained && chain.ChainElements.Count > 0
+                ? new(chain, authorities)
+                : new(certificate, "it cannot be verified");
+        }
+        catch (CryptographicException e)
+        {
+            return new(certificate, $"it cannot be verified ({e.Message})");
+        }
+    }
+
+    private string? ProblemOf(X509Chain built, X509Certificate2Collection authorities)
+    {
+        if (IsExpired)
+            return $"{(Expiry.Authority is { } name ? $"its CA '{name}'" : "it")} has expired, and was valid until "
+                + $"{Expiry.Time:u} ({X509ChainStatusFlags.NotTimeValid})";
+
+        // A company's issuing CA may be trusted without its root, which then vouches for no other CA. Only the missing
+        // root is excused: signatures, dates and constraints up to that CA must be right. The bytes are compared,
+        // because Equals goes by issuer and serial number, which anyone can copy.
+        var isAnchored = Issuers.Any(issuer => authorities.Any(
+            trusted => trusted.RawDataMemory.Span.SequenceEqual(issuer.RawDataMemory.Span)));
+        foreach (var status in built.ChainStatus)
+        {
+            if ((status.Status & ~NoRoot) != 0)
+                return $"{status.StatusInformation.TrimEnd('.', ' ', '\r', '\n')} ({status.Status})";
+            if (!isAnchored)
+                return $"its issuer '{_links[^1].Issuer}' is not in the CA file, or has another key there "
+                    + $"({status.Status})";
+        }
+        return null;
+    }
+}
+
+/// <summary>When a certificate stops being accepted: at the earliest end in its chain.</summary>
+/// <param name="Authority">The subject of the CA that ends then; null if only the certificate itself does.</param>
+internal sealed record CertificateExpiry(DateTimeOffset Time, string? Authority)
+{
+    /// <summary>How long before the end the logs and 'kv doctor' begin to warn.</summary>
+    public static readonly TimeSpan Notice = TimeSpan.FromDays(30);
+}

@@ -1,0 +1,30 @@
+using System.Net.Security;
+
+namespace OrleansKv;
+
+/// <summary>
+/// Begins TLS in the ConnectCallback of a SocketsHttpHandler, which then makes no handshake itself. The handler's own
+/// TLS options cannot change once it is in use, but certificates do.
+/// </summary>
+internal static class TlsConnection
+{
+    /// <param name="connection">Closed if the handshake fails.</param>
+    /// <param name="options">For this connection alone.</param>
+    public static async ValueTask<Stream> SecureAsync(
+        Stream connection, SocketsHttpConnectionContext target, SslClientAuthenticationOptions options,
+        CancellationToken cancellation)
+    {
+        options.TargetHost = target.InitialRequestMessage.RequestUri!.IdnHost;
+        var tls = new SslStream(connection);
+        try
+        {
+            await tls.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+            return tls;
+        }
+        catch
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+}
