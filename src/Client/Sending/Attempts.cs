@@ -23,7 +23,9 @@ internal sealed class Attempts : IDisposable
     public Attempts(TimeProvider time, HttpMessageHandler? handler = null, Access? access = null)
     {
         (_time, _access, _isOwnHandler) = (time, access ?? Access.None, handler is null);
-        _http = new(handler ?? NewHandler(_access), disposeHandler: handler is null);
+        handler ??= NewHandler(_access);
+        if (_access.TokenFile is { } file) handler = new TokenFileHandler(handler, file, time, _access.Warn);
+        _http = new(handler, disposeHandler: _isOwnHandler);
     }
 
     public TimeProvider Time => _time;
@@ -184,7 +186,7 @@ internal sealed class Attempts : IDisposable
         AllowAutoRedirect = false,
         ConnectTimeout = TimeSpan.FromSeconds(2),
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-        SslOptions = access.TlsOptions(),
+        ConnectCallback = access.CaFile is { } file ? new ClientTls(file, access).ConnectAsync : null,
     };
 
     private TimeSpan? RetryAfter(RetryConditionHeaderValue? header) =>

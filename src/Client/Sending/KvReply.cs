@@ -7,9 +7,6 @@ internal sealed record KvReply(
 {
     public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <inheritdoc cref="ReadResult.Found.StoreTime"/>
-    public DateTimeOffset? StoreTime { get; init; }
-
     /// <summary>Whether it has a header that only nodes send.</summary>
     public bool IsMarked { get; init; }
 
@@ -18,6 +15,9 @@ internal sealed record KvReply(
 
     /// <summary>The node closes the connection after it, as it does while it stops.</summary>
     public bool IsLast { get; init; }
+
+    /// <summary>The time by which keys expire, which a node sends with its status and with an expiry.</summary>
+    public DateTimeOffset? StoreTime { get; init; }
 
     /// <summary>Where a redirect leads.</summary>
     public Uri? Location { get; init; }
