@@ -64,6 +64,18 @@ public sealed class OwnAuthorityTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Matches(@"orleanskv_certificate_remaining_seconds(\{.*\})? 2\d{5}\b", metrics.Body); // under three days
     }
 
+    [Fact]
+    public async Task A_file_with_the_root_and_one_issuing_CA_admits_no_other_CA_of_that_root()
+    {
+        var listed = new CompanyCa("Listed", _root);
+        await File.WriteAllTextAsync(this["ca.crt"], $"{_root.Pem}\n{listed.Pem}");
+        listed.Issue(this["A"], "A.prod.orleanskv");
+        new CompanyCa("Other", _root).Issue(this["B"], "B.prod.orleanskv");
+
+        Assert.NotNull(ContextOf("A"));
+        Assert.Contains("is not among the issuing CAs", Assert.ThrowsAny<IOException>(() => ContextOf("B")).Message);
+    }
+
     [ProgramFact("openssl")]
     public async Task The_commands_of_the_manual_make_a_certificate_that_a_node_accepts()
     {

@@ -58,14 +58,29 @@ internal sealed class CertificateChain
         try
         {
             var isExplained = chain.Build(certificate) || chain.ChainStatus.Length > 0;
-            return isExplained && chain.ChainElements.Count > 0
-                ? new(chain, authorities)
-                : new(certificate, "it cannot be verified");
+            if (!isExplained || chain.ChainElements.Count == 0) return new(certificate, "it cannot be verified");
+            var built = new CertificateChain(chain, authorities);
+            return built.Problem is null && built.BypassesListedIssuers(authorities)
+                ? new(certificate, $"its issuer '{certificate.Issuer}' is not among the issuing CAs in the CA file")
+                : built;
         }
         catch (CryptographicException e)
         {
             return new(certificate, $"it cannot be verified ({e.Message})");
         }
+    }
+
+    /// <summary>
+    /// Whether the chain reaches a trusted CA through another intermediate than those that the CA file lists below it.
+    /// A file with a company's root and one issuing CA must not admit every other CA of that company to the cluster.
+    /// </summary>
+    private bool BypassesListedIssuers(X509Certificate2Collection authorities)
+    {
+        // Keys are compared, because a CA that was extended has two certificates.
+        var anchor = Issuers.FirstOrDefault(issuer => authorities.Any(
+            trusted => trusted.GetPublicKey().AsSpan().SequenceEqual(issuer.GetPublicKey())));
+        if (anchor is null || ReferenceEquals(anchor, _links[1])) return false;
+        return authorities.Any(trusted => trusted.Issuer == anchor.Subject && trusted.Subject != anchor.Subject);
     }
 
     private string? ProblemOf(X509Chain built, X509Certificate2Collection authorities)
