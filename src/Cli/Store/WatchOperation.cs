@@ -108,7 +108,7 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         if (e.Kind is "put" or "delete" or "expire" or "clear") Changes++;
         if (json) PrintJson(e);
         else if (Line(e) is { } line) terminal.Out.WriteLine(line);
-        else if (Remark(e) is { } remark) Note(remark);
+        else if (e.Kind == "ready") Note("watching; Ctrl-C ends it");
     }
 
     /// <summary>About the watch itself; on standard error, because it is not an event.</summary>
@@ -126,14 +126,9 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         "gap" => $"gap {Key(e)}: changes up to revision {e.Data.GetProperty("revision")} are missing. "
             + Print.Visible(ValueJson.Text(e.Data, "reason") ?? ""),
         "clear" => "clear: every key is deleted",
-        _ => null,
-    };
-
-    private static string? Remark(WatchStep.Event e) => e.Kind switch
-    {
-        "ready" => "watching; Ctrl-C ends it",
-        "resync" => $"some changes were missed; everything that exists follows: {ValueJson.Text(e.Data, "reason")}",
-        "synced" => "that was everything; changes follow",
+        "resync" => Dim(
+            $"(some changes were missed; everything that exists follows: {ValueJson.Text(e.Data, "reason")})"),
+        "synced" => Dim("(that was everything; changes follow)"),
         _ => null,
     };
 
