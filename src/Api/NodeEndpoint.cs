@@ -58,7 +58,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         var body = JsonBody.Rent();
         var status = StatusFor(request.Caller.Grant);
         // Unlike Date, it is the median of all clocks, which a node knows only while it reaches a majority.
-        if (status.Ready) request.Context.Response.Headers["Store-Time"] = $"{engine.Time.GetUtcNow().UtcDateTime:O}";
+        if (status.Ready)
+            request.Context.Response.Headers[ReadEndpoint.StoreTime] = $"{engine.Time.GetUtcNow().UtcDateTime:O}";
         JsonSerializer.Serialize(body.Writer, status, StatusJson.Default.ClusterStatus);
         await body.SendAsync(request.Context);
         return null;

@@ -10,7 +10,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
 {
     private const string Confirmed = "Confirmed";
     private const string ExpiresAt = "Expires-At";
-    private const string StoreTime = "Store-Time";
+    internal const string StoreTime = "Store-Time";
     private const string Rev = "rev";
 
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
