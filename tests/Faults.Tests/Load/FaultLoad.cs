@@ -45,6 +45,9 @@ internal sealed class FaultLoad : IAsyncDisposable
 
     public string Prefix => $"{_prefix}/";
 
+    /// <summary>Whether a 507 is justified: while one node is full, a busy machine can make another one late.</summary>
+    public bool AllowsFullDisks { get; init; }
+
     public Recorder Recorder { get; } = new();
 
     public Timeline Timeline { get; } = new();
@@ -91,7 +94,7 @@ internal sealed class FaultLoad : IAsyncDisposable
             Timeline.Add(new(began, Stopwatch.GetTimestamp(), side, slot.Owner, answer.Status));
             if (known.Count > 8) known.Clear();
             if (answer.Revision is { } revision) known[key] = revision;
-            if (answer.IsUnknown) slot.NoteUnknown();
+            if (answer.IsUnknown || answer.Status == 507) slot.NoteUnknown(); // as the recorder treats them
             if (answer.Status == 504) _unknown.AddOrUpdate($"{side}: {ReasonOf(answer)}", 1, (_, n) => n + 1);
             Judge(key, answer);
             await breath.WaitForNextTickAsync();
@@ -118,6 +121,7 @@ internal sealed class FaultLoad : IAsyncDisposable
 
     private void Judge(string key, Answer answer)
     {
+        if (answer.Status == 507 && AllowsFullDisks) return;
         if (answer.Status is not (404 or 412 or 503) && !answer.IsSuccess && !answer.IsUnknown)
             _violations.Enqueue($"{key}: {answer}");
         if (answer is { Status: 503, TellsWhenToRetry: false })

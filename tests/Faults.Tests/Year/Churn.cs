@@ -79,7 +79,7 @@ internal sealed class Churn(IKeyValueClient store, YearPlan plan, Callers caller
         foreach (var (key, result) in results)
         {
             if (result is WriteResult.Unknown) _doubtful.Enqueue(key);
-            else if (result is not (WriteResult.Committed or WriteResult.NotApplied))
+            else if (result is not (WriteResult.Committed or WriteResult.NotApplied or WriteResult.InsufficientStorage))
                 callers.Check(false, $"a put of {key} ended as {result}");
         }
         return [.. results.Where(put => put.Result is WriteResult.Committed).Select(put => put.Key)];

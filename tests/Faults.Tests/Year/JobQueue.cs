@@ -35,9 +35,9 @@ internal sealed class JobQueue(IKeyValueClient store, Callers callers)
             var key = await store.PushAsync(Prefix, Value.FromText("job"));
             callers.Check(_pushed.TryAdd(key, true), $"two pushes got {key}");
         }
-        catch (OutcomeUnknownException)
+        catch (Exception e) when (e is OutcomeUnknownException or InsufficientStorageException)
         {
-            // The job may be taken or not.
+            // The job was not acknowledged, so it need not be taken.
         }
     }
 

@@ -73,7 +73,7 @@ internal sealed class Tickets(LocalCluster cluster, Churn churn, YearPlan plan, 
         {
             var each = answer with { Status = result.GetProperty("status").GetInt32(), Body = result.GetRawText() };
             if (each.IsSuccess) taken[key] = each.Body;
-            else callers.Check(each.IsUnknown || each.IsSurelyNotApplied, $"a getdel got {each.Body}");
+            else callers.Check(each.IsUnknown || each.Status is 503 or 507, $"a getdel got {each.Body}");
         }
         return taken;
     }

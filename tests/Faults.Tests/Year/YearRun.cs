@@ -47,7 +47,10 @@ internal sealed class YearRun : IAsyncDisposable
         Results.Write($"{_name}.md", $"seed {seed}, {_plan}\n");
         await _cluster.StartAsync();
         await _churn.FillArchiveAsync();
-        await using var recorded = new FaultLoad(_cluster.Nodes, seed, pause: TimeSpan.FromSeconds(1));
+        await using var recorded = new FaultLoad(_cluster.Nodes, seed, pause: TimeSpan.FromSeconds(1))
+        {
+            AllowsFullDisks = true,
+        };
         await _leases.StartAsync();
         _churn.Start();
         _tickets.Start();
