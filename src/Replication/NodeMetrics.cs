@@ -72,7 +72,7 @@ public static class NodeMetrics
             "orleanskv.disk.size", () => store.Use.DiskBytes, "By", "Size of the disk of the store.");
         meter.CreateObservableGauge<long>(
             "orleanskv.store.tombstones", () => tombstones() is { } count ? [new(count)] : [], "{key}",
-            "Deleted keys on the disk, as counted by the last scrub.");
+            "Deleted keys on the disk that are not erased yet.");
     }
 }
 
