@@ -88,7 +88,7 @@ public sealed class ThemeTests
     /// <remarks>Rules R79 to R85.</remarks>
     [Theory, Trait("Part", "backups")]
     [InlineData("backups", 3), InlineData("cleared-backups", 6), InlineData("transaction-backups", 2)]
-    [InlineData("changing-backups", 2), InlineData("replaced-backups", 6)]
+    [InlineData("changing-backups", 5), InlineData("replaced-backups", 6)]
     public void Every_backup_is_one_instant(string theme, int seeds)
     {
         var (complete, disputed) = (0, 0);

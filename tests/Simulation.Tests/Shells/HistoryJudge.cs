@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Watching;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -50,7 +51,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     public void Watched(List<WatchEvent> events) => _checks.Add(chosen =>
     {
         // A watch that has forgotten a key may repeat its revisions, and the client drops those (rule R139).
-        var remembered = Replication.Watching.RevisionTrail.Generation;
+        var remembered = RevisionTrail.Generation;
         if (remembered < world.Keys.Count)
             events = [.. events.Where((one, i) => events.Take(i).All(earlier => earlier.Revision < one.Revision))];
         var next = 0;
