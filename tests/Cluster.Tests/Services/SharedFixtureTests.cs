@@ -78,10 +78,12 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
         var patient = Options.Create(new OrleansKvCacheOptions { Deadline = TimeSpan.FromMinutes(1) });
         var cache = new OrleansKvCache(_cluster.Client, patient, TimeProvider.System);
         await cache.SetAsync(_key, [1], new() { SlidingExpiration = Hour });
+        var unknown = 0;
         var jumps = JumpAsync();
         var counts = await Task.WhenAll(CountAsync(_cluster.Client), CountAsync(_cluster.ClientOverHttp));
         await jumps;
-        Assert.Equal(counts.Sum(), await _cluster.Client.GetAsync<int>(_key));
+        Assert.InRange(await _cluster.Client.GetAsync<int>(_key), counts.Sum(), counts.Sum() + unknown);
+        Assert.All(counts, count => Assert.NotEqual(0, count));
 
         async Task JumpAsync()
         {
@@ -96,7 +98,19 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
         async Task<int> CountAsync(IKeyValueClient store)
         {
             var count = 0;
-            for (; !jumps.IsCompleted; count++) await store.IncrementAsync(_key);
+            while (!jumps.IsCompleted)
+            {
+                try
+                {
+                    await store.IncrementAsync(_key);
+                    count++;
+                }
+                catch (OutcomeUnknownException)
+                {
+                    // A retry on a busy key cannot be dated across a jump (rule R148).
+                    Interlocked.Increment(ref unknown);
+                }
+            }
             return count;
         }
     }
