@@ -219,6 +219,12 @@ public sealed record NodeStatus(
     /// </summary>
     public double? ClockOffsetSeconds { get; init; }
 
+    /// <summary>
+    /// Why the node counts as much slower than the others, such as "its disk reads slowly"; null if it does not. A slow
+    /// node is ready and votes, but owns no keys, and clients should prefer the others.
+    /// </summary>
+    public string? Slow { get; init; }
+
     /// <summary>Where Orleans clients reach it, host:port; null if it has no silo.</summary>
     public string? Gateway { get; init; }
 
