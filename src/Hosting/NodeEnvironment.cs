@@ -12,6 +12,13 @@ namespace OrleansKv.Hosting;
 /// <summary>The threads and sockets of a real process, for its replica.</summary>
 public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 {
+    /// <summary>About as many background loops read the disk. More threads would only compete with requests.</summary>
+    private const int BackgroundThreads = 6;
+
+    /// <summary>The threads of <see cref="DiskReads"/>, which bounds their number itself.</summary>
+    private readonly BlockingThreads _readers = new("disk read", int.MaxValue);
+    private readonly BlockingThreads _background = new("background", BackgroundThreads);
+
     public DateTimeOffset? CertificateExpires => options.Certificates?.Expires;
 
     public string? ExpiringAuthority => options.Certificates?.Current.Expiry.Authority;
@@ -41,7 +48,9 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 
     IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);
 
-    void INodeEnvironment.Offload(Action work) => ThreadPool.QueueUserWorkItem(_ => work());
+    void INodeEnvironment.Offload(Action work) => _readers.Run(work);
+
+    Task INodeEnvironment.RunInBackground(Func<Task> loop) => _background.RunLoop(loop);
 
     IPeerTransport INodeEnvironment.Transport(NodeId peer, string address) =>
         new HttpPeerTransport(peer, address, options.Certificates);

@@ -19,8 +19,11 @@ internal interface INodeEnvironment
     /// <summary>Creates the thread of the writer of a replica.</summary>
     IWriterThread Thread(string name);
 
-    /// <summary>Runs the work on another thread.</summary>
+    /// <summary>Runs the work on a thread of its own, where it may wait for the disk.</summary>
     void Offload(Action work);
+
+    /// <summary>Runs a loop that reads the disk between its awaits, on threads that serve no request.</summary>
+    Task RunInBackground(Func<Task> loop) => loop();
 
     /// <summary>The way to the node's own replica.</summary>
     IReplicaLink Local(IReplicaLink link) => link;

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication;
 /// <summary>This node as its peers see it.</summary>
 internal sealed class LocalNode(
     Voters voters, Replica replica, NodeOperations operations, OpenExecutions executions, ReplicaHealth health,
-    BackgroundWork background, VoterChanges changes, INodeEnvironment machine, NumberRange range)
+    BackgroundWork background, VoterChanges changes, NumberRange range)
     : ILocalNode
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
@@ -39,7 +39,7 @@ internal sealed class LocalNode(
 
     public NodeId? Saw(FrameStamp stamp) => voters.Saw(stamp);
 
-    /// <summary>The read of one key is answered on the thread of the stream.</summary>
+    /// <summary>The read of a key in memory is answered on the thread of the stream.</summary>
     public void Answer(PeerRequest.Protocol request, IReplyReceiver receiver)
     {
         if (RefusalOf(request) is { } refusal) receiver.Receive(replica.Node, refusal.ToReply());
@@ -59,11 +59,15 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Execution));
         else if (request is PeerRequest.Cut cut) operations.Snapshots.Chain.Answer(cut, reply);
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
-        else if (request is PeerRequest.Protocol) ReplicaRequestHandler.Answer(replica, request, reply);
-        else Offload(request, reply);
+        else if (request is PeerRequest.Next next) _ = AnswerAsync(next, reply);
+        else ReplicaRequestHandler.Answer(replica, request, reply);
     }
 
-    private PeerReply.Pong Pong() => new(health.OwnStatus with { StoredPolicies = replica.PolicyVersion });
+    private PeerReply.Pong Pong() => new(health.OwnStatus with
+    {
+        StoredPolicies = replica.PolicyVersion,
+        Speed = background.SlowNodes.Report,
+    });
 
     /// <summary>
     /// Whether a node is answered but not believed, such as a removed one that is no longer listed. A node that is in
@@ -81,13 +85,6 @@ internal sealed class LocalNode(
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };
-
-    /// <summary>Scans are answered on another thread, or pings on the same stream would have to wait.</summary>
-    private void Offload(PeerRequest request, Action<PeerReply> reply) => machine.Offload(() =>
-    {
-        if (request is PeerRequest.Next next) _ = AnswerAsync(next, reply);
-        else ReplicaRequestHandler.Answer(replica, request, reply);
-    });
 
     private async Task AnswerAsync(PeerRequest.ChangeVoters request, Action<PeerReply> reply) =>
         reply(new PeerReply.VotersChanged(await changes.RunAsync(request.Change, default, CancellationToken.None)));

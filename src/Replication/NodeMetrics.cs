@@ -43,6 +43,7 @@ public static class NodeMetrics
             () =>
             [
                 new(replica.Waiting, new KeyValuePair<string, object?>(Queue, "commits")),
+                new(replica.Rows.Reads.Count + replica.Scans.Count, new KeyValuePair<string, object?>(Queue, "reads")),
                 new(cluster.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
                 new(transactions.Queued, new KeyValuePair<string, object?>(Queue, "transactions")),
                 new(transactions.Slots.Users, new KeyValuePair<string, object?>(Queue, "slots")),
@@ -130,6 +131,12 @@ internal sealed class StatusMetrics
     private void AddPeers()
     {
         OfNodes("orleanskv.node.voter", null, "1: the node has a vote.", _ => true, node => Flag(node.Voter));
+        _meter.CreateObservableGauge(
+            "orleanskv.node.slow",
+            () => from node in Status.Nodes
+                  select new Measurement<double>(
+                      Flag(node.Slow is not null), new(Node, node.Node), new("orleanskv.reason", node.Slow ?? "")),
+            null, "1: the node is much slower than the others, and owns no keys.");
         OfNodes(
             "orleanskv.clock.offset", "s", "By how much a clock is ahead of the median.", _ => true,
             node => node.ClockOffsetSeconds);

@@ -83,8 +83,7 @@ internal sealed class ReplicaHealth(
     private ClusterStatus Report(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var (configuration, change) = (voters.Configuration, background.Driver.Status);
-        var nodes = (voters.Listed | change.Current | change.Next).ToArray()
-            .Select(node => node == options.Node ? Self() : Peer(node)).ToArray();
+        var nodes = (voters.Listed | change.Current | change.Next).ToArray().Select(StatusOf).ToArray();
         var problem = WhyNotReady(isReady, isStopping, hangsFor);
         var status = new ClusterStatus(
             options.Node.ToString(), "none", isReady, problem?.Text,
@@ -153,6 +152,13 @@ internal sealed class ReplicaHealth(
         change.Problem is { } problem ? $"the change of the voters to {change.Next} is waiting: {problem}" : null;
 
     private static string[] NamesOf(NodeSet nodes) => [.. nodes.ToArray().Select(node => $"{node}")];
+
+    private NodeStatus StatusOf(NodeId node)
+    {
+        var status = node == options.Node ? Self() : Peer(node);
+        var isRunning = status.State is "self" or "up" or "suspected";
+        return isRunning ? status with { Slow = cluster.Replicas.Verdict.Reasons.GetValueOrDefault(node) } : status;
+    }
 
     private NodeStatus Self() => new(
         options.Node.ToString(), "self", voters.HasVote, voters.Nodes[options.Node].Http, 0, true,

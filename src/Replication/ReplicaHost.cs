@@ -18,6 +18,7 @@ namespace OrleansKv.Replication;
 public sealed class ReplicaHost : IAsyncDisposable
 {
     private readonly Voters _voters;
+    private readonly INodeEnvironment _machine;
     private readonly IPeerServer _server;
     private readonly PeerLinks _links;
     private readonly VoterChanges _changes;
@@ -39,19 +40,24 @@ public sealed class ReplicaHost : IAsyncDisposable
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine.Thread, _commits) { IsNeeded = HasNoMajorityRoom };
+        Replica = new(disk, fatal, machine.Thread, _commits, time, machine.Offload) { IsNeeded = HasNoMajorityRoom };
         _voters = new(options, Replica, log, fatal, time, noVote);
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
             (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log)
             {
                 ClockMeasured = () => Cluster?.Steps.Observe(),
+                SpeedReported = () => _background?.SlowNodes.UpdateVerdict(),
             });
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
         Cluster = new(
             _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
-        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes)) { Budget = new(Cluster, Replica) };
+        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes))
+        {
+            Budget = new(Cluster, Replica),
+            Rows = Replica.Rows,
+        };
         var quorum = new QuorumOperations(Cluster, Replica, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
         CatchUp = new(_links, Replica, quorum, Cluster, _voters, pace);
@@ -68,8 +74,9 @@ public sealed class ReplicaHost : IAsyncDisposable
         _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
         Local = new(
-            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes, machine,
+            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes,
             new(options.Node, time, log));
+        _machine = machine;
         _server = machine.Server(Local, logs);
     }
 
@@ -162,8 +169,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     public async Task StartAsync()
     {
         await _server.StartAsync();
-        _links.Start(link => CatchUp.Follow(link, _stop.Token));
-        _running = _background.RunAsync(() => _health.HasMajority);
+        _links.Start(link => CatchUp.Follow(link, _machine, _stop.Token));
+        _running = _background.RunAsync(() => _health.HasMajority, _machine);
         _voters.Start();
     }
 

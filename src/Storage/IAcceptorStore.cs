@@ -75,6 +75,20 @@ public interface IAcceptorStore : IRows, IDisposable
     /// <summary>The register as of the last commit; null when absent. Any thread.</summary>
     Register? Read(Key key);
 
+    /// <summary>Whether <see cref="Read"/> would return without reading the disk. Any thread.</summary>
+    bool IsInMemory(Key key) => true;
+
+    /// <summary>Whether <see cref="ReadToOverwrite"/> would return without reading the disk.</summary>
+    bool IsInMemoryToOverwrite(Key key, Ballot accepted, long epoch) => IsInMemory(key);
+
+    /// <summary>
+    /// Brings the key's row into memory, and blocks while the disk is read. Any thread. It returns no row, because a
+    /// commit may outdate that before the caller uses it.
+    /// </summary>
+    void Fetch(Key key)
+    {
+    }
+
     /// <summary>
     /// Whether the register is known, without reading the disk, to hold the entry accepted under this ballot and
     /// clear epoch. False if it does not, or if that is not known. Any thread.

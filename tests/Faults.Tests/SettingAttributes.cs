@@ -42,6 +42,13 @@ public sealed class LongNetworkFactAttribute : TierFactAttribute
         Effort.Skip ?? (TestNetwork.Missing is { } why ? $"No test network: {why}." : null);
 }
 
+/// <summary>A long test that delays the reads of a node's disk.</summary>
+public sealed class SlowReadsFactAttribute : TierFactAttribute
+{
+    public SlowReadsFactAttribute() : base(3) => Skip =
+        Effort.Skip ?? (SlowReads.Missing is { } why ? $"No slow reads: {why}." : null);
+}
+
 /// <summary>A long test on virtual machines.</summary>
 public sealed class LongMachineFactAttribute : TierFactAttribute
 {

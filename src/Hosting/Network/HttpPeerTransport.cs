@@ -40,6 +40,7 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new(PeerServer.Protocol));
         request.Headers.Add(PeerServer.LevelHeader, $"{FeatureLevel.Latest}");
+        request.Headers.Add(PeerServer.SpeedHeader, "1");
         var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
         try
         {

@@ -38,6 +38,9 @@ internal sealed class PeerServer : IPeerServer
     /// </summary>
     public const string LevelHeader = "OrleansKv-Feature-Level";
 
+    /// <summary>In the request that opens a stream: pongs may carry a <see cref="SpeedReport"/>.</summary>
+    public const string SpeedHeader = "OrleansKv-Speed-Reports";
+
     /// <summary>In the answer that opens a stream: the lowest level at which the program votes (rule R146).</summary>
     private const string OldestLevelHeader = "OrleansKv-Oldest-Level";
 
@@ -227,7 +230,10 @@ internal sealed class PeerServer : IPeerServer
         context.Response.Headers["OrleansKv-Traces"] = "1";
         context.Response.Headers["OrleansKv-Share-Terms"] = "1";
         await using var stream = await upgrade.UpgradeAsync();
-        var session = new PeerSession(_self, identity, _log, _streams.Replies, Sender(context));
+        var session = new PeerSession(_self, identity, _log, _streams.Replies, Sender(context))
+        {
+            SendsSpeed = context.Request.Headers.ContainsKey(SpeedHeader),
+        };
         _streams.Add(session, context.Abort);
         try
         {

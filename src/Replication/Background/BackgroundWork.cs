@@ -4,6 +4,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.SlowNodes;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 
@@ -39,6 +40,7 @@ internal sealed class BackgroundWork
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
+        SlowNodes = new(cluster, links, replica.Rows, commits, () => catchUp.IsFilling, log);
         _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         Levels = new(links, cluster, voters, log);
@@ -47,7 +49,7 @@ internal sealed class BackgroundWork
         _expirer = new(replica, operations.Quorum, cluster, log)
         {
             IsBehind = () => !CatchUp.IsCurrent,
-            Yielding = () => operations.Owners.Yielding,
+            Yielding = () => operations.Owners.Yielding | cluster.Replicas.Unfit,
         };
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
@@ -63,6 +65,8 @@ internal sealed class BackgroundWork
     }
 
     public CatchUpService CatchUp { get; }
+
+    public SlowNodeDetector SlowNodes { get; }
 
     public VoterChangeDriver Driver { get; }
 
@@ -97,12 +101,10 @@ internal sealed class BackgroundWork
     }
 
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
-    public Task RunAsync(Func<bool> hasMajority) => Task.WhenAll(
-        _sharePreparer.RunAsync(_stop), _rows.RunAsync(_stop), _expirer.RunAsync(_stop),
-        Driver.RunAsync(_stop), _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority),
-        TickAsync(), DetectPausesAsync(), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask, Verifier.RunAsync(),
-        new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
-        new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
+    public Task RunAsync(Func<bool> hasMajority, INodeEnvironment machine) => Task.WhenAll(
+        machine.RunInBackground(RunDiskLoopsAsync), _sharePreparer.RunAsync(_stop), Driver.RunAsync(_stop),
+        _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority), TickAsync(),
+        CheckTimesAsync(), SlowNodes.RunAsync(_stop), Verifier.RunAsync());
 
     public async Task StoreSeenAsync()
     {
@@ -116,6 +118,12 @@ internal sealed class BackgroundWork
             // The queue is full, and the next commit stores it; or the store has failed, and the node ends.
         }
     }
+
+    /// <summary>The loops that wait for reads of the disk, and therefore stay off the threads of requests.</summary>
+    private Task RunDiskLoopsAsync() => Task.WhenAll(
+        _rows.RunAsync(_stop), _expirer.RunAsync(_stop), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask,
+        new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
+        new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     /// <summary>
     /// Records the first time that a majority was reached: from then on this node is authoritative for its cluster.
@@ -151,11 +159,19 @@ internal sealed class BackgroundWork
         }
     }
 
-    /// <summary>Does nothing else: what waits for the disk would look like a pause.</summary>
-    private async Task DetectPausesAsync()
+    /// <summary>
+    /// Detects pauses of the process, and times out disk reads. It must never wait for the disk itself, which would
+    /// look like a pause.
+    /// </summary>
+    private async Task CheckTimesAsync()
     {
-        for (; !_stop.IsCancellationRequested; _cluster.Pauses.Tick())
+        while (!_stop.IsCancellationRequested)
+        {
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
+            _cluster.Pauses.Tick();
+            _replica.Rows.Reads.Tick();
+            _replica.Scans.Tick();
+        }
     }
 
     private void MeasureStore()

@@ -21,12 +21,13 @@ internal sealed class CatchUpService(
 
     /// <summary>
     /// Whether this replica has everything that the reachable peers had stored one interval ago. Nothing is known of an
-    /// unreachable peer.
+    /// unreachable peer, and a slow one is not waited for.
     /// </summary>
-    public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members);
+    public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members - cluster.Replicas.Avoided);
 
     /// <summary>Whether this replica was caught up after its last pulls, and none is taking long now.</summary>
-    public bool IsCurrent => IsCaughtUp && !links.All.Any(link => For(link.Node) is { HasBacklog: true });
+    public bool IsCurrent => IsCaughtUp
+        && !links.All.Any(link => For(link.Node) is { HasBacklog: true } && !cluster.Replicas.Avoids(link));
 
     /// <inheritdoc cref="SortedCopy.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;
@@ -69,12 +70,12 @@ internal sealed class CatchUpService(
     public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
 
     /// <summary>Catches up from a peer until its link is closed.</summary>
-    public void Follow(PeerLink link, CancellationToken cancellation)
+    public void Follow(PeerLink link, INodeEnvironment machine, CancellationToken cancellation)
     {
         lock (_running)
         {
             _running.RemoveAll(running => running.IsCompletedSuccessfully);
-            _running.Add(RunAsync(link, cancellation));
+            _running.Add(machine.RunInBackground(() => RunAsync(link, cancellation)));
         }
     }
 
@@ -118,7 +119,7 @@ internal sealed class CatchUpService(
             ? status
             : null;
 
-    /// <summary>The old voters come first; two new disks begin with different ones.</summary>
+    /// <summary>The old voters come first, and a slow one last among them; two new disks begin with different ones.</summary>
     private bool HasTurn(NodeId peer)
     {
         if (!IsFilling) return true;
@@ -126,8 +127,9 @@ internal sealed class CatchUpService(
         var before = cluster.Replicas.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
         return IsUpToDateWith(before & old);
 
-        (bool, int, NodeId) Rank(NodeId node) =>
-            (!old.Contains(node), (node.Number + cluster.Self.Number) % old.Count, node);
+        (bool, bool, int, NodeId) Rank(NodeId node) => (
+            !old.Contains(node), cluster.Replicas.Slow.Contains(node),
+            (node.Number + cluster.Self.Number) % old.Count, node);
     }
 
     /// <summary>

@@ -82,7 +82,7 @@ internal sealed class Expirer
     /// </summary>
     public Func<bool> IsBehind { get; init; } = () => false;
 
-    /// <inheritdoc cref="KeyOwners.Yielding"/>
+    /// <summary>The nodes that own no keys at present.</summary>
     public Func<NodeSet> Yielding { get; init; } = () => default;
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Background;
 /// do not compete, and the first is the owner, which needs no prepare. A turn never depends on how busy an earlier node
 /// seems: that node may not have the key at all.
 /// </summary>
-/// <param name="yielding">See <see cref="KeyOwners.Yielding"/>.</param>
+/// <param name="yielding">The nodes that own no keys at present.</param>
 internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding)
 {
     /// <summary>Milliseconds that a node leaves to each node before it.</summary>
@@ -58,7 +58,7 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
         return links.Count(link => link.IsReachable && PriorityOf(link, key, last).CompareTo(own) > 0);
     }
 
-    /// <summary>A replica that is full, new or stalled comes last, because it lacks recent values.</summary>
+    /// <summary>A replica that is full, new, slow or stalled comes last, because it lacks recent values.</summary>
     private static (bool IsCurrent, ulong Weight) PriorityOf(IReplicaLink link, Key key, NodeSet last) =>
         (link.HasRoom && !last.Contains(link.Node), Rendezvous.Weight(key, link.Node));
 }

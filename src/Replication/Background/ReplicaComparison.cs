@@ -198,13 +198,8 @@ internal sealed class ReplicaComparison(
     }
 
     /// <returns>The answers of all voters, in the order of the links.</returns>
-    private async Task<T[]> AskAllAsync<T>(PeerRequest request, CancellationToken cancellation) where T : PeerReply
-    {
-        // The replica of this node answers on this thread, so it is asked last.
-        var others = cluster.Replicas.Links.Skip(1).Select(link => AskAsync<T>(link, request, cancellation)).ToArray();
-        var own = await AskAsync<T>(cluster.Replicas.Links[0], request, cancellation);
-        return [own, .. await Task.WhenAll(others)];
-    }
+    private Task<T[]> AskAllAsync<T>(PeerRequest request, CancellationToken cancellation) where T : PeerReply =>
+        Task.WhenAll(cluster.Replicas.Links.Select(link => AskAsync<T>(link, request, cancellation)));
 
     private async Task<T> AskAsync<T>(IReplicaLink link, PeerRequest request, CancellationToken cancellation)
         where T : PeerReply

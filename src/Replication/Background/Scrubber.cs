@@ -52,8 +52,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
         try
         {
             if (store.Room >= DiskRoom.Full) return false; // the rows in memory could not be written to files
-            // The disk is read on threads of the pool, a moment at a time.
-            using var scrub = _current = await Task.Run(store.BeginScrub, CancellationToken.None);
+            using var scrub = _current = store.BeginScrub();
             problem = await ReadAsync(scrub, cancellation);
             rows = scrub.Rows;
         }
@@ -83,8 +82,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
     {
         while (!cancellation.IsCancellationRequested)
         {
-            var (more, read) = await Task.Run(() => (scrub.Step(out var bytes), bytes), CancellationToken.None);
-            if (!more) return null;
+            if (!scrub.Step(out var read)) return null;
             if (store.IsShortOfSpace) return "the disk is nearly full, and the files that a scrub holds are in the way";
             await cluster.Clock.PauseAsync((int)(read * 1000 / rate), cancellation);
         }

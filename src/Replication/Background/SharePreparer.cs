@@ -40,7 +40,13 @@ internal sealed class SharePreparer(
                 if (await IsOutrankedAsync(doubted)) cluster.Share = null;
                 else await cluster.Clock.PauseAsync(ShortPause, cancellation);
             }
-            if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
+            if (cluster.Replicas.Slow.Contains(cluster.Self))
+            {
+                // Others own its keys meanwhile. A new share term ends their terms, so it waits for the node's return.
+                cluster.Share = null;
+                _unfinished = null;
+            }
+            else if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
             {
                 cluster.Share = null; // the new promise ends a term that is still valid
                 cluster.Share = await TryPrepareAsync(cancellation);
@@ -55,13 +61,15 @@ internal sealed class SharePreparer(
         cluster.Replicas.Quorum.IsMet(
             NodeSet.Of(peers.All.Where(link => link.IsVoting).Select(link => link.Node)).With(cluster.Self));
 
+    private bool IsAwaited(PeerLink link) => link.IsVoting && !cluster.Replicas.Avoids(link);
+
     /// <summary>
     /// A refused accept may be about its key alone. The request itself is refused only by a floor, a seal or a share
     /// promise, and changes nothing where it is promised already.
     /// </summary>
     private async Task<bool> IsOutrankedAsync(ShareTerm share)
     {
-        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(link => link.IsVoting)];
+        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(IsAwaited)];
         var replies = await Task.WhenAll(links.Select(link => AskAsync(link, share.Request)));
         if (replies.OfType<Reply.Rejected>().Any(one => one.Promised.Outranks(share.Request.Ballot))) return true;
         share.IsDoubted = false;
@@ -100,7 +108,7 @@ internal sealed class SharePreparer(
     private async Task<long?> SettleAsync(
         PeerLink link, Request.PrepareShare request, CancellationToken cancellation)
     {
-        if (!link.IsVoting || catchUp.For(link.Node) is not { } copy) return null;
+        if (!IsAwaited(link) || catchUp.For(link.Node) is not { } copy) return null;
         if (!await PromisesAsync(link, request)) return null;
         var asked = copy.AskForCopy();
         var began = cluster.Clock.Now;

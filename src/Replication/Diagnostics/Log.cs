@@ -89,6 +89,13 @@ internal static partial class Log
         + " until it does")]
     public static partial void DiskHangs(ILogger log, NodeId node, double seconds);
 
+    [LoggerMessage(51, LogLevel.Warning,
+        "{Node} reports that {Slow} is much slower than the other nodes: {Reason}. The others take over its keys")]
+    public static partial void NodeSlow(ILogger log, NodeId node, NodeId slow, string reason);
+
+    [LoggerMessage(52, LogLevel.Information, "{Node} no longer counts {Slow} as slow")]
+    public static partial void NodeNoLongerSlow(ILogger log, NodeId node, NodeId slow);
+
     [LoggerMessage(35, LogLevel.Information,
         "{Node} has scrubbed its disk: {Rows} keys in {Seconds:f0} s, no damage")]
     public static partial void Scrubbed(ILogger log, NodeId node, long rows, double seconds);

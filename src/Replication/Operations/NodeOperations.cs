@@ -11,7 +11,7 @@ internal sealed class NodeOperations
     {
         Quorum = quorum;
         Owners = owners;
-        Forwarding = new(cluster, owners, quorum, links, new(replica));
+        Forwarding = new(cluster, owners, quorum, links, new(replica), replica.Rows);
         Forwarded = new(cluster, quorum);
         Dispatches = new(cluster, owners, Forwarding);
         Reads = new(cluster, owners, quorum.Proposers, quorum, Forwarding);

@@ -35,6 +35,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private volatile bool _isBusy;
     private volatile bool _hasLeft;
     private volatile PolicyReport? _policies;
+    private volatile SpeedReport? _speed;
     private Task _running = Task.CompletedTask;
 
     /// <param name="address">The address of the peer, for the log.</param>
@@ -45,6 +46,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         (Node, _transport, _self, _timing, _time, _log) = (node, transport, self, timing, time, log);
         (_pending, _silence, _clock, _range) = (new(time), new(time), new(time), new(self.Hello.Node, time, log));
         _report = new(self.Hello.Node, node, address, log);
+        Delays = new(time);
         Connection = new(node, transport, self, _report, time, _stop.Token);
     }
 
@@ -54,6 +56,14 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     /// <summary>Called after each pong has updated <see cref="Clock"/>.</summary>
     public Action? ClockMeasured { get; init; }
+
+    /// <summary>Called after each pong has updated <see cref="Speed"/>.</summary>
+    public Action? SpeedReported { get; init; }
+
+    public PingDelays Delays { get; }
+
+    /// <summary>The report in the last pong; null before the first, and from release 0.7 or older.</summary>
+    public SpeedReport? Speed => _speed;
 
     /// <summary>A stream is open, whether or not the peer answers on it.</summary>
     public bool IsConnected => _stream is not null;
@@ -113,7 +123,13 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <summary>Sends like <see cref="Send"/>, unless the peer is not reachable now: then nothing was sent.</summary>
     /// <param name="patience">How long to wait for the reply; then the request counts as lost.</param>
     public bool TrySend(PeerRequest request, Action<PeerReply> reply, TimeSpan patience) =>
-        IsReachable && Post(request, new(reply), patience);
+        IsReachable && Post(request, new(reply) { IsForwarded = request is PeerRequest.ForOwner }, patience);
+
+    /// <summary>
+    /// Stops waiting for the operations that were forwarded to the peer at least so long ago, so that their senders
+    /// turn to another node.
+    /// </summary>
+    public void AbandonForwarded(TimeSpan age) => Fail(() => _pending.TakeForwarded(age), $"{Node} is too slow.");
 
     /// <summary>Asks for the feature level of the peer's disk, which release 0.6 reports only with a digest.</summary>
     /// <returns>0 if the peer does not answer, or has no vote.</returns>
@@ -220,15 +236,19 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     {
         var (sent, news) = (_clock.Start(), _reports.Announcements);
         var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Identity.ConfigurationEpoch ?? 0);
-        Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait);
+        var sentAt = Delays.Begin();
+        if (!Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait)) Delays.End(sentAt);
 
         void OnPong(PeerReply reply)
         {
+            Delays.End(sentAt);
             if (reply is not PeerReply.Pong { Status: var status }) return;
+            _speed = status.Speed;
             _reports.Answer(status, news);
             if (status.HasVote) _policies = new(status.StoredPolicies) { Used = status.UsedPolicies, Ping = ping };
             _clock.Measure(sent, status.UnixTime);
             ClockMeasured?.Invoke();
+            SpeedReported?.Invoke();
         }
     }
 

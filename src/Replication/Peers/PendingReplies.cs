@@ -25,9 +25,14 @@ internal sealed class PendingReplies(TimeProvider time)
         return all;
     }
 
-    public Waiter[] TakeOverdue()
+    public Waiter[] TakeOverdue() => TakeWhere(waiting => time.GetElapsedTime(waiting.Since) >= waiting.MaxWait);
+
+    public Waiter[] TakeForwarded(TimeSpan age) =>
+        TakeWhere(waiting => waiting.Waiter.IsForwarded && time.GetElapsedTime(waiting.Since) >= age);
+
+    private Waiter[] TakeWhere(Func<Waiting, bool> isOverdue)
     {
-        var overdue = _waiting.Where(w => time.GetElapsedTime(w.Value.Since) >= w.Value.MaxWait).ToArray();
+        var overdue = _waiting.Where(w => isOverdue(w.Value)).ToArray();
         foreach (var (id, _) in overdue) _waiting.Remove(id);
         return [.. overdue.Select(w => w.Value.Waiter)];
     }
@@ -36,6 +41,9 @@ internal sealed class PendingReplies(TimeProvider time)
 /// <summary>What gets the reply to one request: a callback, or for a request of the protocol a receiver.</summary>
 internal readonly record struct Waiter(Action<PeerReply>? Callback, IReplyReceiver? Receiver = null)
 {
+    /// <summary>Whether the request is an operation for the owner of its key.</summary>
+    public bool IsForwarded { get; init; }
+
     public void Take(NodeId from, PeerReply reply)
     {
         Callback?.Invoke(reply);

@@ -30,6 +30,9 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         set => _metrics = value;
     }
 
+    /// <summary>How long the latest commits took.</summary>
+    public RecentDurations Durations { get; } = new(capacity: 3);
+
     /// <summary>How long the commit in progress has been running, if the disk hangs; otherwise null.</summary>
     public TimeSpan? HangsFor
     {
@@ -64,6 +67,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         commit(state);
         Volatile.Write(ref _began, 0);
         var took = time.GetElapsedTime(began);
+        Durations.Add(took);
         _metrics?.Committed(took);
         if (took < Slow) return;
         lock (_gate) (_count, _longest) = (_count + 1, took > _longest ? took : _longest);

@@ -19,6 +19,14 @@ public sealed class Replica : IDisposable
     /// </summary>
     private const long FullBatchBytes = Limits.CommitBytes / 4;
 
+    /// <summary>Scans at a time. Unlike a fetch, a scan also keeps a processor busy.</summary>
+    private const int ParallelScans = 8;
+
+    /// <summary>As long as a peer waits for the answer to a scan.</summary>
+    private static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(30);
+
+    internal static readonly Reply.Unreachable DiskTooSlow = new("The replica's disk did not complete a read in time.");
+
     /// <summary>The answer to a value while the disk has no room for it; everything else is still accepted.</summary>
     internal static readonly Reply.Unreachable DiskFull =
         new("The replica's disk is nearly full.") { IsDiskFull = true };
@@ -33,6 +41,7 @@ public sealed class Replica : IDisposable
     private readonly CommitMonitor? _commits;
     private readonly Action<StoreBatch> _commit;
     private readonly ReplicaQueue _queue;
+    private readonly ColdRequests _cold;
     private readonly IWriterThread _writer;
 
     /// <summary>The disk had no vote when it was opened, so nothing depends on it.</summary>
@@ -53,18 +62,23 @@ public sealed class Replica : IDisposable
     /// From then on every request is answered as unreachable.
     /// </param>
     public Replica(IAcceptorStore store, Action<Exception> fatal)
-        : this(store, fatal, name => new WriterThread(name), commits: null)
+        : this(store, fatal, name => new WriterThread(name), commits: null, TimeProvider.System, read => read())
     {
     }
 
     /// <param name="commits">Null: commits are not timed.</param>
+    /// <param name="offload">See <see cref="INodeEnvironment.Offload"/>.</param>
     internal Replica(
-        IAcceptorStore store, Action<Exception> fatal, Func<string, IWriterThread> newThread, CommitMonitor? commits)
+        IAcceptorStore store, Action<Exception> fatal, Func<string, IWriterThread> newThread, CommitMonitor? commits,
+        TimeProvider time, Action<Action> offload)
     {
         (_store, _commit, _fatal, _commits) = (store, store.Commit, fatal, commits);
         (Node, _isLost) = (store.Identity.Node, store.Loss is not null);
         _writer = newThread($"store {Node}");
         (_queue, Snapshots) = (new(_writer), new(this));
+        Rows = new(store, Fail, time, offload);
+        Scans = new(ParallelScans, ScanTimeout, time, offload);
+        _cold = new(Node, _queue, Rows, IsCold);
         if (!_isLost && TryReadRow(PolicyTable.Key, out var policies)) _policyVersion = VersionOf(policies);
         _writer.Start(Run);
     }
@@ -93,6 +107,11 @@ public sealed class Replica : IDisposable
     internal RecentErasures Erasures { get; } = new();
 
     internal ReplicaSnapshots Snapshots { get; }
+
+    internal RowFetcher Rows { get; }
+
+    /// <summary>Runs the reads of many rows. They have their own threads, so that they hold up no fetch.</summary>
+    internal DiskReads Scans { get; }
 
     /// <summary>Changes while requests of the protocol arrive. It is not exact: threads may overwrite it.</summary>
     internal int Requests { get; private set; }
@@ -252,15 +271,22 @@ public sealed class Replica : IDisposable
         return !HasFailed && _queue.TryAddAll(all) ? done.Task : Task.FromResult(false);
     }
 
-    /// <returns>The reply if it needs no commit; otherwise null, and the reply follows after the commit.</returns>
-    private Reply? AnswerOrEnqueue(Request request, long configuration, IReplyReceiver receiver, bool isCopy)
+    /// <param name="isFetched">The request has waited for its row once, and does not wait again.</param>
+    /// <returns>The reply; null if it follows later, after a commit or a fetch.</returns>
+    private Reply? AnswerOrEnqueue(
+        Request request, long configuration, IReplyReceiver receiver, bool isCopy, bool isFetched = false)
     {
         try
         {
             if (HasFailed) return Stopped;
             if (_store.ConfigurationEpoch != configuration) return OtherConfiguration;
-            if (TryAnswerWithoutCommit(request) is { } answer)
+            if (TryAnswerWithoutCommit(request, isFetched, out var cold) is { } answer)
                 return _store.ConfigurationEpoch == configuration ? answer : OtherConfiguration;
+            if (cold is not null)
+            {
+                AnswerAfterFetch(cold, configuration, receiver);
+                return null;
+            }
         }
         catch (Exception e)
         {
@@ -270,18 +296,34 @@ public sealed class Replica : IDisposable
         return _queue.TryAdd(new(request, configuration, receiver, null) { IsCopy = isCopy }) ? null : QueueFull;
     }
 
+    private void AnswerAfterFetch(Request.OfKey read, long configuration, IReplyReceiver receiver) =>
+        Rows.Fetch(read.Key, isFetched =>
+        {
+            var answer = isFetched
+                ? AnswerOrEnqueue(read, configuration, receiver, isCopy: false, isFetched)
+                : DiskTooSlow;
+            if (answer is not null) receiver.Receive(Node, answer);
+        });
+
     /// <summary>
     /// Reads and confirms under the current epoch change nothing. The epoch must not move while the row is
     /// read.
     /// </summary>
-    private Reply? TryAnswerWithoutCommit(Request request)
+    /// <param name="cold">The request, if it needs no commit but its row must be fetched first; otherwise null.</param>
+    private Reply? TryAnswerWithoutCommit(Request request, bool isFetched, out Request.OfKey? cold)
     {
+        cold = null;
         if (request is not (Request.Read or Request.Confirm or Request.AskEpoch)) return null;
         while (true)
         {
             var state = _store.State;
             if (request.Epoch > state.Epoch) return null;
             if (TryAnswerFromMemory(state, request) is { } known && _store.State == state) return known;
+            if (!isFetched && request is Request.OfKey read && Rows.IsCold(read.Key))
+            {
+                cold = read;
+                return null;
+            }
             Register? row = request is Request.OfKey ofKey ? _store.Read(ofKey.Key) : null;
             if (_store.State == state && (row?.Entry?.Epoch ?? 0) <= state.Epoch)
                 return Acceptor.On(state, row, request).Reply;
@@ -304,7 +346,7 @@ public sealed class Replica : IDisposable
         try
         {
             while (_queue.Take() is { } taken)
-                while (taken.Count > 0)
+                while (taken.Count > 0 || _cold.HasFetched)
                     CommitBatch(taken);
         }
         catch (Exception e)
@@ -312,7 +354,7 @@ public sealed class Replica : IDisposable
             Fail(e);
         }
         foreach (var (work, _) in _replies) work.Receiver.Receive(Node, Stopped);
-        foreach (var work in _queue.End()) work.Receiver.Receive(Node, Stopped);
+        foreach (var work in _queue.End().Concat(_cold.All)) work.Receiver.Receive(Node, Stopped);
     }
 
     private void CommitBatch(Queue<ReplicaWork> taken)
@@ -321,14 +363,14 @@ public sealed class Replica : IDisposable
         batch.Rows.EnsureCapacity(Math.Min(taken.Count, MaxBatch));
         var state = _store.State;
         var bytes = 0L;
-        while (taken.Count > 0 && _replies.Count < MaxBatch && bytes < FullBatchBytes)
+        while (_replies.Count < MaxBatch && bytes < FullBatchBytes && _cold.TryTake(taken, out var work))
         {
-            var work = taken.Dequeue();
             bytes += work.Bytes;
             _replies.Add((work, Stopped)); // it is answered even if the commit fails
             work.Amend?.Invoke(batch);
             _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
         }
+        if (_replies.Count == 0) return; // all requests wait for their rows
         if (state != _store.State) batch.State = state;
         if (batch.Rows.TryGetValue(PolicyTable.Key, out var policies))
             Volatile.Write(ref _policyVersion, VersionOf(policies));
@@ -407,18 +449,35 @@ public sealed class Replica : IDisposable
         entry.IsVacant || entry.Bytes < stored?.Bytes
         || (entry.IsTombstone && stored is { IsTombstone: false } && entry.Revision == stored.Revision + 1);
 
-    /// <summary>
-    /// On a full disk the revision of the row decides whether an accept is refused, so it is read. So is the row of a
-    /// busy key, for its ids: it is in the cache.
-    /// </summary>
+    /// <summary>The row to which the writer applies a request: from this batch, or else the committed one.</summary>
     private Register? RowOf(StoreBatch batch, Request.OfKey request, ReplicaWork work)
     {
         if (batch.Rows.TryGetValue(request.Key, out var row)) return row;
         if (work.IsCopy) return _store.ReadToCopy(request.Key, work.IsSorted);
-        return request is Request.Accept accept && _store.Room == DiskRoom.Ample && !DroppedIds.IsBusy(accept.Entry)
-            ? _store.ReadToOverwrite(
-                accept.Key, accept.Replaces.IsNone ? accept.Ballot.Previous() : accept.Replaces, accept.Epoch)
+        return BallotToOverwrite(request) is { } replaced
+            ? _store.ReadToOverwrite(request.Key, replaced, request.Epoch)
             : _store.Read(request.Key);
+    }
+
+    /// <summary>Whether <see cref="RowOf"/> would wait for the disk.</summary>
+    private bool IsCold(Request.OfKey request, ReplicaWork work)
+    {
+        // Sorted copies fill a new disk, which owns no keys yet, and one lookup serves many of them.
+        if (work.IsSorted) return false;
+        return !work.IsCopy && BallotToOverwrite(request) is { } replaced
+            ? !_store.IsInMemoryToOverwrite(request.Key, replaced, request.Epoch)
+            : !_store.IsInMemory(request.Key);
+    }
+
+    /// <summary>
+    /// The ballot of the row that the request may overwrite unread (rule R67); null if the row must be read. On a full
+    /// disk its revision decides whether an accept is refused, and the row of a busy key is needed for its ids.
+    /// </summary>
+    private Ballot? BallotToOverwrite(Request.OfKey request)
+    {
+        if (request is not Request.Accept accept) return null;
+        if (_store.Room != DiskRoom.Ample || DroppedIds.IsBusy(accept.Entry)) return null;
+        return accept.Replaces.IsNone ? accept.Ballot.Previous() : accept.Replaces;
     }
 
     private static bool IsUnchanged(Register? a, Register? b) =>

@@ -25,6 +25,9 @@ internal readonly record struct ReplicaWork(
     /// </summary>
     public int ProvenSince { get; init; }
 
+    /// <summary>Instead of work for a commit: what the writer must run because a fetch has ended.</summary>
+    public Action? Notice { get; init; }
+
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
 }
 
@@ -77,6 +80,20 @@ internal sealed class ReplicaQueue(IWriterThread writer)
             }
             if (_isUrgent || _waiting.Count == all.Length) WakeWriter();
             return true;
+        }
+    }
+
+    /// <summary>
+    /// Adds a <see cref="ReplicaWork.Notice"/>, even to a full queue: the requests that wait for it are counted already.
+    /// </summary>
+    public void AddNotice(ReplicaWork notice)
+    {
+        lock (_gate)
+        {
+            if (IsClosed) return;
+            _waiting.Enqueue(notice);
+            _isUrgent = true;
+            WakeWriter();
         }
     }
 

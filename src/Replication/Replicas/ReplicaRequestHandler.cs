@@ -9,6 +9,11 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>Answers requests to a replica, from its own node and from peers.</summary>
 internal static class ReplicaRequestHandler
 {
+    /// <summary>So many rows in memory are read in less time than it takes to wake another thread.</summary>
+    private const int FewKeys = 16;
+
+    private static readonly PeerReply DiskTooSlow = PeerReply.From(Replica.DiskTooSlow);
+
     public static void Answer(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver)
     {
         replica.Served++;
@@ -17,7 +22,24 @@ internal static class ReplicaRequestHandler
             request.Trace is null ? receiver : Traced(replica, request, receiver));
     }
 
+    /// <summary>Answers any request, and never waits for the disk on the caller's thread (rule R158).</summary>
     public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
+    {
+        if (MayReadDisk(replica, request))
+            replica.Scans.Run(answer => AnswerOnThisThread(replica, request, answer), DiskTooSlow, reply);
+        else
+            AnswerOnThisThread(replica, request, reply);
+    }
+
+    private static bool MayReadDisk(Replica replica, PeerRequest request) => request switch
+    {
+        PeerRequest.Protocol or PeerRequest.Recall => false,
+        // A transaction that reads a few keys in memory must not queue behind listings.
+        PeerRequest.Ballots { Keys: { Count: <= FewKeys } keys } => keys.Any(replica.Rows.IsCold),
+        _ => true,
+    };
+
+    private static void AnswerOnThisThread(Replica replica, PeerRequest request, Action<PeerReply> reply)
     {
         switch (request)
         {

@@ -16,12 +16,14 @@ internal sealed class RocksDatabase : IDisposable
 
     private const byte ForceOptimized = 3;
     private const int ForceGarbageCollection = 0;
+    private const int BlockCacheTier = 1;
 
     // They live as long as the process.
     private static readonly nint Synced;
     private static readonly nint Unlogged;
     private static readonly nint WithValues;
     private static readonly nint Once;
+    private static readonly nint FromMemory;
 
     private readonly string _folder;
     private readonly string _path;
@@ -45,6 +47,8 @@ internal sealed class RocksDatabase : IDisposable
         WithValues = rocksdb_readoptions_create();
         Once = rocksdb_readoptions_create();
         rocksdb_readoptions_set_fill_cache(Once, 0);
+        FromMemory = rocksdb_readoptions_create();
+        rocksdb_readoptions_set_read_tier(FromMemory, BlockCacheTier);
     }
 
     /// <param name="folder">The data folder, for messages.</param>
@@ -351,6 +355,18 @@ internal sealed class RocksDatabase : IDisposable
             }
         }
 
+        /// <summary>Whether the memtables and the block cache have the row, or show that there is none.</summary>
+        public bool IsInMemory(ReadOnlySpan<byte> key)
+        {
+            // A miss is reported as an error. A real error recurs in the fetch that follows.
+            var error = LookUp(key, FromMemory);
+            if (error != 0) rocksdb_free(error);
+            return error == 0;
+        }
+
+        /// <summary>Reads the blocks that a lookup of the key needs into the block cache.</summary>
+        public void Fetch(ReadOnlySpan<byte> key) => owner.ThrowIf(LookUp(key, WithValues));
+
         /// <summary>A snapshot of all rows.</summary>
         public RocksIterator Rows() => new(rocksdb_create_iterator_cf(owner._database, WithValues, Handle));
 
@@ -366,6 +382,17 @@ internal sealed class RocksDatabase : IDisposable
         /// <summary>The rows of a span, as of a snapshot; 0: as of now.</summary>
         public RocksIterator Rows(KeySpan span, nint snapshot, bool isOnce = true) =>
             RocksIterator.Of(owner._database, Handle, span, withValues: true, snapshot, isOnce);
+
+        /// <summary>Looks a row up without decoding it.</summary>
+        /// <returns>The error message, which the caller must free; 0 if there was no error.</returns>
+        private nint LookUp(ReadOnlySpan<byte> key, nint options)
+        {
+            using var use = owner.Use();
+            nint error = 0;
+            var row = rocksdb_get_pinned_cf(owner._database, options, Handle, key, (nuint)key.Length, ref error);
+            if (row != 0) rocksdb_pinnableslice_destroy(row);
+            return error;
+        }
 
         private static unsafe ReadOnlySpan<byte> ValueOf(nint row)
         {

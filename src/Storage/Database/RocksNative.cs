@@ -106,6 +106,9 @@ internal static partial class RocksNative
     public static partial void rocksdb_readoptions_set_fill_cache(nint options, byte value);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_readoptions_set_read_tier(nint options, int tier);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_readoptions_set_iterate_lower_bound(nint options, nint key, nuint keyBytes);
 
     [LibraryImport(Library)]

@@ -118,6 +118,23 @@ public sealed class RocksStore : IAcceptorStore
 
     public Register? ReadOnce(Key key) => Read(key, isOnce: true);
 
+    public bool IsInMemory(Key key) => _cache.TryGet(key, out _) || IsInBlockCache(key);
+
+    public bool IsInMemoryToOverwrite(Key key, Ballot accepted, long epoch) =>
+        _cache.TryGet(key, out _) || StandIn(key, accepted, epoch) is not null || IsInBlockCache(key);
+
+    public void Fetch(Key key)
+    {
+        try
+        {
+            _database.Registers.Fetch(NameOf(key, stackalloc byte[Limits.KeyBytes]));
+        }
+        catch (StoreException e) when (e.IsDamage)
+        {
+            throw _damage.Recorded(e);
+        }
+    }
+
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -137,10 +154,9 @@ public sealed class RocksStore : IAcceptorStore
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (_cache.TryGet(key, out var row)) return row?.Register;
-        // The fingerprints of older epochs outlast a sweep of their rows.
-        return epoch == ClearEpochs.Of(key, State.Epoch) && _cache.StandIn(key, accepted, epoch) is { } standIn
-            ? (_standIns[key] = standIn).Register
-            : Read(key);
+        if (StandIn(key, accepted, epoch) is not { } standIn) return Read(key);
+        _standIns[key] = standIn;
+        return standIn.Register;
     }
 
     public Register? ReadToCopy(Key key, bool isSorted)
@@ -354,6 +370,19 @@ public sealed class RocksStore : IAcceptorStore
 
     private RocksIterator? Once(KeySpan span) => span.IsEmpty ? null : _database.Registers.Rows(span, snapshot: 0);
 
+    /// <summary>
+    /// What can take the place of a row that is overwritten unread (rule R67), or null. Only the current clear epoch
+    /// counts, because the fingerprints of older ones outlast a sweep of their rows.
+    /// </summary>
+    private StoredRow? StandIn(Key key, Ballot accepted, long epoch) =>
+        epoch == ClearEpochs.Of(key, State.Epoch) ? _cache.StandIn(key, accepted, epoch) : null;
+
+    private bool IsInBlockCache(Key key) =>
+        _database.Registers.IsInMemory(NameOf(key, stackalloc byte[Limits.KeyBytes]));
+
+    /// <summary>The key as the database stores it, in the given buffer.</summary>
+    private static Span<byte> NameOf(Key key, Span<byte> buffer) => buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
+
     private Register? Read(Key key, bool isOnce)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -373,7 +402,8 @@ public sealed class RocksStore : IAcceptorStore
     /// </summary>
     private StoredRow? Row(Key key, bool isOnce)
     {
-        while (true)
+        // A repeated read caches its blocks. On a disk whose reads outlast a commit, it would otherwise never end.
+        for (var isFirstTry = true; ; isFirstTry = false)
         {
             var inFlight = _inFlight;
             if (inFlight.TryGet(key, out var before))
@@ -384,7 +414,7 @@ public sealed class RocksStore : IAcceptorStore
                 continue;
             }
             var isCached = _cache.TryGet(key, out var row);
-            if (!isCached) row = Find(key, isOnce);
+            if (!isCached) row = Find(key, isOnce && isFirstTry);
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
             if (!isCached && !isOnce) Install(key, row, inFlight);
             return row;
@@ -411,9 +441,7 @@ public sealed class RocksStore : IAcceptorStore
 
     private StoredRow? Find(Key key, bool isOnce)
     {
-        Span<byte> name = stackalloc byte[Limits.KeyBytes];
-        var length = Encoding.UTF8.GetBytes(key.Text, name);
-        var row = _database.Registers.Find(name[..length], isOnce);
+        var row = _database.Registers.Find(NameOf(key, stackalloc byte[Limits.KeyBytes]), isOnce);
         return row is null || row.Key == key
             ? row
             : throw StoreErrors.Damaged(_folder.Path, $"the row of {key} has the record of {row.Key}");

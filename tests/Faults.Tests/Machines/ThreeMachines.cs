@@ -29,7 +29,7 @@ public sealed class ThreeMachines : IAsyncLifetime
     public async Task InitializeAsync()
     {
         if (Machine.Missing is not null) return;
-        _network = new(1, hasSpare: true);
+        _network = new(1, nodes: 4);
         Directory.CreateDirectory(_folder["wire"]);
         Operator = NewMachine(TestNetwork.Clients, "operator");
         await Task.WhenAll(

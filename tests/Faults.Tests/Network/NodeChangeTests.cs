@@ -16,7 +16,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output)
     [LongNetworkFact]
     public async Task A_node_that_is_cut_off_is_exchanged_and_learns_it_when_it_returns()
     {
-        using var network = new TestNetwork(Settings.Seed, hasSpare: true);
+        using var network = new TestNetwork(Settings.Seed, nodes: 4);
         await using var cluster = new LocalCluster(network, membership: "quorum", tls: new { cluster = "test" });
         await using var d = new Node(TestNetwork.Spare, cluster.Home, network);
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace OrleansKv.Faults.Network;
 
 /// <summary>
-/// Four hosts, each in a network namespace with one interface: A, B and C for the nodes, and X for the clients; and D,
-/// if a test asks for a spare one. Their packets pass through this process, which drops and delays them as requested.
+/// Four hosts, each in a network namespace with one interface: A, B and C for the nodes, and X for the clients; and D
+/// and E, if a test asks for more. Their packets pass through this process, which drops and delays them as requested.
 /// So every kind of partition and delay is possible without the kernel's own modules for it, which many machines lack.
 /// </summary>
 internal sealed class TestNetwork : Surroundings, IDisposable
@@ -16,13 +16,17 @@ internal sealed class TestNetwork : Surroundings, IDisposable
     /// <summary>The host that takes another one's place.</summary>
     public const string Spare = "D";
 
-    private const string Names = "ABC" + Clients + Spare;
+    private const string Names = "ABC" + Clients + Spare + "E";
     private const string Net = "10.91.0.";
 
     /// <summary>What is added to the address of a host that has moved.</summary>
     private const int Moved = 10;
 
+    /// <summary>The buffer in front of a link with a limited bandwidth.</summary>
+    private static readonly TimeSpan LongestQueue = TimeSpan.FromMilliseconds(100);
+
     private readonly NetworkNamespace[] _hosts;
+    private readonly TimeSpan[] _busyUntil = new TimeSpan[Names.Length];
     private readonly Tunnel[] _cards;
     private readonly Wire[,] _wires = new Wire[Names.Length, Names.Length];
     private readonly int[] _ports = [.. Names.Select(_ => 3000)];
@@ -31,10 +35,10 @@ internal sealed class TestNetwork : Surroundings, IDisposable
     private readonly Random _random;
     private volatile bool _ended;
 
-    public TestNetwork(int seed, bool hasSpare = false)
+    public TestNetwork(int seed, int nodes = 3)
     {
         _random = new(seed);
-        _hosts = [.. Names.Take(hasSpare ? Names.Length : Names.Length - 1).Select(_ => new NetworkNamespace())];
+        _hosts = [.. Names.Take(nodes + 1).Select(_ => new NetworkNamespace())];
         _cards = [.. _hosts.Select((host, i) => host.Invoke(() => MakeCard(i)))];
         _readers = [.. _hosts.Select((_, i) => new Thread(() => Carry(i)) { IsBackground = true })];
         foreach (var reader in _readers) reader.Start();
@@ -113,7 +117,21 @@ internal sealed class TestNetwork : Surroundings, IDisposable
             // IPv4 only: byte 19 is the last of the receiver's address.
             if (packet.Length < 20 || packet[0] >> 4 != 4) continue;
             var to = (packet[19] - 1) % Moved;
-            if (to >= 0 && to < _hosts.Length) Pass(packet, _cards[to], _wires[from, to]);
+            if (to >= 0 && to < _hosts.Length) Pass(packet, _cards[to], Queued(_wires[from, to], to, packet.Length));
+        }
+    }
+
+    /// <summary>Adds the time that a packet waits behind others for the same host, or drops it from a full queue.</summary>
+    private Wire Queued(Wire wire, int to, int bytes)
+    {
+        if (wire.BytesPerSecond == 0) return wire;
+        lock (_busyUntil)
+        {
+            var now = Stopwatch.GetElapsedTime(0);
+            var wait = _busyUntil[to] > now ? _busyUntil[to] - now : TimeSpan.Zero;
+            if (wait > LongestQueue) return Wire.Cut;
+            _busyUntil[to] = now + wait + TimeSpan.FromSeconds((double)bytes / wire.BytesPerSecond);
+            return wire with { Delay = wire.Delay + (_busyUntil[to] - now) };
         }
     }
 

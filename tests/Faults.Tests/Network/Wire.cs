@@ -5,4 +5,7 @@ namespace OrleansKv.Faults.Network;
 internal readonly record struct Wire(bool IsCut, TimeSpan Delay, TimeSpan Jitter, double Loss)
 {
     public static readonly Wire Cut = new() { IsCut = true };
+
+    /// <summary>The bandwidth, which all limited wires to the same host share; 0: unlimited.</summary>
+    public int BytesPerSecond { get; init; }
 }

@@ -18,7 +18,7 @@ internal sealed class TroubledCluster : IAsyncDisposable
 
     public TroubledCluster(int seed)
     {
-        (_random, _network) = (new(seed), new(seed, hasSpare: true));
+        (_random, _network) = (new(seed), new(seed, nodes: 4));
         _cluster = new(_network, membership: "quorum");
         _voters = [.. _cluster.Nodes];
         _all = [.. _voters, new(TestNetwork.Spare, _cluster.Home, _network)];

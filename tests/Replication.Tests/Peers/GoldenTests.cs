@@ -146,6 +146,13 @@ public sealed class GoldenTests
             "3C" + "0502" + BallotHex + "01" + "03070007" + "01" + ValueHex + "00"
         },
         { new PeerReply.Pong(Status with { ActiveSilos = new(6) }), "02" + StatusHex[..^2] + "05" + "06000000" },
+        {
+            new PeerReply.Pong(Status with
+            {
+                Speed = new() { LatePeers = new(8), Reads = new(7, IsSlow: true), Commits = new(9, IsSlow: false) },
+            }),
+            "02" + StatusHex[..^2] + "11" + "08000000" + "0701" + "0900" + "00"
+        },
         { new PeerReply.Census(3, null), "2C" + "03" + "00" },
         {
             new PeerReply.Census(3, new(2, 1, new(4, 5), 0)),

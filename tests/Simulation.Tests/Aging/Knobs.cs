@@ -42,6 +42,9 @@ internal static class Knobs
         Size(typeof(DroppedIds), "MinBlocks", 2, 2),
         Size(typeof(DroppedIds), "MaxBlocks", 2, 3) with { Gate = "_blocks.Count >= MaxBlocks" },
 
+        // Reads of the disk
+        Throttle(typeof(RowFetcher), "Parallel", 1, 2) with { Gate = "store.IsInMemory(key)" },
+
         // Catch-up and terms
         Size(typeof(PeerCatchUp), "ShortPage", 1, 4),
         Size(typeof(PeerCatchUp), "Page", 2, 4),

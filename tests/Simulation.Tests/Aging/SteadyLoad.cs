@@ -14,6 +14,8 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
 
     private readonly ShellRequests _ask = new(world);
 
+    public string Prefix { get; init; } = "k";
+
     /// <summary>The keys so far, and when each was first written.</summary>
     public Dictionary<Key, long> CreatedAt { get; } = [];
 
@@ -31,7 +33,7 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     public void Start(long until)
     {
         if (world.Now >= until) return;
-        var key = Key.From($"k{CreatedAt.Count}");
+        var key = Key.From($"{Prefix}{CreatedAt.Count}");
         CreatedAt[key] = world.Now;
         Dice.Pick<Action<Key>>(Session, Session, Session, Job, Job, Setting)(key);
         world.Loop.After(Dice.Around(KeyEvery), () => Start(until));

@@ -21,6 +21,7 @@ internal static class ReplicationMutants
         .. RetryMutants.All,
         .. GroupMutants.All,
         .. HistoryMutants.All,
+        .. SlownessMutants.All,
         .. GrainMutants.All,
         .. WatchMutants.All,
         .. AgingMutants.All,

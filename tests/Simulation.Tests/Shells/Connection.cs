@@ -50,6 +50,9 @@ internal sealed class ByteStream(ShellWorld world, Connection connection, End fr
 {
     private const long Retry = 20;
 
+    /// <summary>Milliseconds after which TCP sends a lost packet again.</summary>
+    private const long RetransmitAfter = 200;
+
     /// <summary>A reader resumes in its own life; a writer never waits for a reader.</summary>
     private static readonly PipeOptions Options = new(
         readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0,
@@ -84,7 +87,11 @@ internal sealed class ByteStream(ShellWorld world, Connection connection, End fr
     private void Add(ReadOnlySpan<byte> bytes)
     {
         _sent.Enqueue(bytes.ToArray());
-        _lastArrival = Math.Max(_lastArrival, world.Loop.Now + world.Network.Delay());
+        var link = world.Network.SlowLinks.GetValueOrDefault((from.Node.Id, to.Node.Id));
+        var delay = world.Network.Delay() + link.Delay;
+        if (link.Loss > 0 && world.Dice.Chance(link.Loss)) delay += RetransmitAfter;
+        _lastArrival = Math.Max(_lastArrival, world.Loop.Now + delay);
+        if (link.BytesPerSecond > 0) _lastArrival += 1000 * bytes.Length / link.BytesPerSecond;
         world.Loop.After(_lastArrival - world.Loop.Now, Deliver);
     }
 

@@ -7,6 +7,9 @@ internal sealed class ShellNetwork(ShellWorld world)
 
     private readonly List<Connection> _open = [];
 
+    /// <summary>The directions that stay slow, even when the world is calm.</summary>
+    public Dictionary<(NodeId From, NodeId To), SlowLink> SlowLinks { get; } = [];
+
     public long Delay()
     {
         if (world.IsCalm) return world.Dice.Between(0, 2);
@@ -61,6 +64,12 @@ internal sealed class ShellNetwork(ShellWorld world)
             connection.Break();
     }
 }
+
+/// <summary>What slows down the streams from one node to another.</summary>
+/// <param name="Delay">In milliseconds.</param>
+/// <param name="Loss">The share of writes that have to be retransmitted.</param>
+/// <param name="BytesPerSecond">The bandwidth of each stream; 0: unlimited.</param>
+internal readonly record struct SlowLink(long Delay = 0, double Loss = 0, int BytesPerSecond = 0);
 
 /// <summary>One side of a connection.</summary>
 internal sealed record End(ShellNode Node, Process Process);

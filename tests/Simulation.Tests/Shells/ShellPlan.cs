@@ -41,6 +41,9 @@ internal sealed record ShellPlan(int Seed)
     public long SlowSyncTime { get; init; } = 400;
     public double SyncFails { get; init; }
 
+    /// <summary>The share of requests whose rows must be fetched first, which reorders them among the keys.</summary>
+    public double ColdRows { get; init; }
+
     public long Delay { get; init; } = 4;
     public double Late { get; init; }
     public long LateBy { get; init; } = 300;
@@ -196,5 +199,6 @@ internal sealed record ShellPlan(int Seed)
         GiveUp = dice.Pick(0, 0, 0.2, 0.5),
         GoesBackward = dice.Chance(0.3),
         HasSystemKey = seed % 7 == 6,
+        ColdRows = seed % 4 == 3 ? 0.2 : 0,
     };
 }

@@ -25,6 +25,15 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     /// <summary>Milliseconds that each sync takes longer.</summary>
     public long HangsFor { get; set; }
 
+    /// <summary>Milliseconds that each fetch and each scan takes.</summary>
+    public long ReadTime { get; set; }
+
+    /// <summary>Whether every request has to fetch its row.</summary>
+    public bool HasNoCache { get; set; }
+
+    /// <summary>Keys that are not in memory. The run fails if a request reads one before it was fetched.</summary>
+    public HashSet<Key> ColdKeys { get; } = [];
+
     public Guid Id => Content.Identity.DiskId;
 
     /// <summary>The next life's view of it, with the next boot number.</summary>
@@ -123,13 +132,31 @@ internal sealed class SimulatedStore(
 
     public long DiskBytes => content.DiskBytes;
 
-    public Register? Read(Key key) => content.Read(key);
+    public Register? Read(Key key)
+    {
+        DemandFetched(key);
+        return content.Read(key);
+    }
+
+    /// <summary>Only background work reads this way, and it may wait for the disk.</summary>
+    public Register? ReadOnce(Key key) => content.Read(key);
+
+    public bool IsInMemory(Key key)
+    {
+        if (disk.HasNoCache || disk.ColdKeys.Contains(key)) return false;
+        return world.IsCalm || world.Plan.ColdRows == 0 || !world.Dice.Chance(world.Plan.ColdRows);
+    }
+
+    public void Fetch(Key key) => disk.ColdKeys.Remove(key);
 
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
         content.IsKnownToHold(key, accepted, epoch);
 
-    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) =>
-        content.ReadToOverwrite(key, accepted, epoch);
+    public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch)
+    {
+        DemandFetched(key);
+        return content.ReadToOverwrite(key, accepted, epoch);
+    }
 
     public void Commit(StoreBatch batch)
     {
@@ -175,6 +202,11 @@ internal sealed class SimulatedStore(
     public StoredCopy ReadCopy(Key key) => content.ReadCopy(key);
 
     public void Dispose() => content.Dispose();
+
+    private void DemandFetched(Key key)
+    {
+        if (disk.ColdKeys.Contains(key)) world.Fail(new(key, $"a shared thread waits for the disk to read {key}"));
+    }
 
     /// <summary>The thread that reads is slow, and the writer and the others of its process are not.</summary>
     private void HoldUp()

@@ -14,7 +14,12 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 
     public IWriterThread Thread(string name) => Writer = new(process);
 
-    public void Offload(Action work) => process.Schedule(0, work);
+    /// <summary>The time of a read passes before the work runs, because no simulated thread can wait in it.</summary>
+    public void Offload(Action work)
+    {
+        var varies = world.Plan.ColdRows > 0 && !world.IsCalm;
+        process.Schedule(varies ? world.Dice.Between(0, 2 * world.Plan.SyncTime) : node.Disk.ReadTime, work);
+    }
 
     public IReplicaLink Local(IReplicaLink link) => new WatchedLink(link, (request, reply) =>
     {

@@ -89,7 +89,7 @@ internal sealed class SimulatedServer(
 
     private async Task ServeAsync(Connection connection, FrameIdentity identity)
     {
-        var session = new PeerSession(_self, identity, logs.CreateLogger("session"));
+        var session = new PeerSession(_self, identity, logs.CreateLogger("session")) { SendsSpeed = true };
         var output = new SendingStream(connection.ToClient, process);
         try
         {

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OrleansKv.TestKit.Processes;
 
-/// <summary>Three nodes on this machine, with a folder and ports of their own.</summary>
+/// <summary>Nodes on this machine, by default three, with a folder and ports of their own.</summary>
 public sealed class LocalCluster : IAsyncDisposable
 {
     private static int _count;
@@ -24,7 +24,7 @@ public sealed class LocalCluster : IAsyncDisposable
     /// <param name="membership">By default a SQLite file in <see cref="Home"/>.</param>
     public LocalCluster(
         Surroundings? surroundings = null, object? timing = null, object? limits = null, bool hasSilos = true,
-        object? membership = null, object? disk = null, object? tls = null)
+        object? membership = null, object? disk = null, object? tls = null, string names = "ABC")
     {
         // Other machines than this one are part of the test.
         (_tls, _insecure) = (tls, surroundings is not null);
@@ -32,7 +32,7 @@ public sealed class LocalCluster : IAsyncDisposable
         Home = Directory.CreateDirectory(
             Path.Combine(Reaper.Folder, $"{Interlocked.Increment(ref _count)}")).FullName;
         _membership = hasSilos ? membership ?? Sqlite(MembershipFile) : "none";
-        Nodes = [.. new[] { "A", "B", "C" }.Select(name => new Node(name, Home, surroundings))];
+        Nodes = [.. names.Select(name => new Node($"{name}", Home, surroundings))];
         Config = WriteConfig("cluster.json", Nodes);
     }
 

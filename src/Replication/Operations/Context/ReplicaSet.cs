@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.SlowNodes;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -16,6 +17,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     private const int MajorityPause = 10;
 
     private volatile VoterLinks? _voters;
+    private volatile SlowVerdict _verdict = SlowVerdict.None;
 
     /// <summary>The quorum of the current configuration. A round must read it once only.</summary>
     public Quorum Quorum => terms.Quorum;
@@ -33,6 +35,35 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
 
     internal IReplicaLinks Listed => listed;
 
+    /// <summary>The latest verdict of the <see cref="SlowNodeDetector"/>.</summary>
+    internal SlowVerdict Verdict
+    {
+        get => _verdict;
+        set => _verdict = value;
+    }
+
+    /// <inheritdoc cref="SlowVerdict.Slow"/>
+    internal NodeSet Slow => _verdict.Slow;
+
+    /// <summary>The voters that answer, but should not act for other nodes: they are slow, or cut off.</summary>
+    internal NodeSet Unfit => _verdict.Slow | _verdict.CutOff;
+
+    /// <summary>The slow peers, unless a majority needs one of them. Reads treat them as unreachable.</summary>
+    internal NodeSet Avoided
+    {
+        get
+        {
+            var slow = Slow;
+            if (slow.IsEmpty) return slow;
+            var peers = slow - NodeSet.Of(Links[0].Node);
+            // A full or stalled replica lacks recent values, so it cannot take the place of a slow one.
+            var current = Where(link => link is { IsVoting: true, HasRoom: true, Status: not { IsYielding: true } });
+            return Quorum.IsMet(current - peers) ? peers : default;
+        }
+    }
+
+    internal bool Avoids(IReplicaLink link) => Slow.Contains(link.Node) && Avoided.Contains(link.Node);
+
     /// <summary><see cref="Links"/> for a round that counts by this quorum.</summary>
     public ImmutableArray<IReplicaLink> LinksOf(Quorum quorum) => VotersOf(quorum).Links;
 
@@ -46,7 +77,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
         return nodes;
     }
 
-    /// <summary>This node, and as few voting peers as make a quorum with it.</summary>
+    /// <summary>This node, and as few voting peers as make a quorum with it; slow ones only if need be.</summary>
     /// <param name="turn">Not negative; it decides which peers are tried first.</param>
     /// <returns>Null if this node has no vote, or too few peers are usable.</returns>
     internal NodeSet? SmallestQuorum(Quorum quorum, Func<IReplicaLink, bool> isUsable, int turn)
@@ -55,6 +86,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
         var usable = links.Where(link => link.IsVoting && isUsable(link)).Select(link => link.Node).ToArray();
         var chosen = NodeSet.Of(usable);
         if (!chosen.Contains(links[0].Node) || !quorum.IsMet(chosen)) return null;
+        if (chosen - Avoided is var prompt && quorum.IsMet(prompt)) chosen = prompt;
         for (var i = 1; i < usable.Length; i++)
             if (chosen - NodeSet.Of([usable[1 + ((i + (turn % 64)) % (usable.Length - 1))]]) is var fewer
                 && quorum.IsMet(fewer))

@@ -65,7 +65,7 @@ internal sealed class NextKeys(
     private async Task<Key?> AskAsync(KeySelection keys)
     {
         var nodes = cluster.Replicas.Links
-            .Where(link => link is { IsVoting: true, IsFilling: false })
+            .Where(link => link is { IsVoting: true, IsFilling: false } && !cluster.Replicas.Unfit.Contains(link.Node))
             .ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
         if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);

@@ -35,6 +35,8 @@ internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners,
             var result = await forwarding.ChangeAsync(owner, key, change, deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
+            // An owner that has not answered in all that time would not close the fence in the one round that is left.
+            if (cluster.Clock.IsPast(deadline) && result == Forwarding.Silent(owner)) failed = failed.With(owner);
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -10,7 +11,8 @@ namespace OrleansKv.Replication.Operations;
 /// <see cref="ForwardedOperations"/> is the other end.
 /// </summary>
 internal sealed class Forwarding(
-    ClusterContext cluster, KeyOwners owners, QuorumOperations here, PeerLinks links, SoleWriters writers)
+    ClusterContext cluster, KeyOwners owners, QuorumOperations here, PeerLinks links, SoleWriters writers,
+    RowFetcher rows)
 {
     /// <summary>How long an owner may answer after the deadline: an answer is better than a timeout.</summary>
     private static readonly TimeSpan ReplyMargin = TimeSpan.FromMilliseconds(200);
@@ -22,9 +24,11 @@ internal sealed class Forwarding(
     {
         if (owner == cluster.Self) return here.ChangeAsync(key, change, deadline);
         var mayBeGuest = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
-        return mayBeGuest && writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == owner)
-            ? ChangeAsGuestAsync(owner, key, change, deadline)
-            : ChangeAtAsync(owner, key, change, deadline);
+        if (!mayBeGuest || cluster.Replicas.Slow.Contains(cluster.Self))
+            return ChangeAtAsync(owner, key, change, deadline);
+        return rows.IsCold(key)
+            ? FetchAndChangeAsync(owner, key, change, deadline)
+            : ChangeHereOrAtAsync(owner, key, change, deadline);
     }
 
     /// <summary>Reads what a majority of the replicas could not prove: the key's proposer can.</summary>
@@ -53,13 +57,27 @@ internal sealed class Forwarding(
         }
     }
 
-    private static WriteResult.Unknown Silent(NodeId owner) =>
+    /// <summary>The result of an operation that was sent to the owner, and got no answer.</summary>
+    public static WriteResult.Unknown Silent(NodeId owner) =>
         new($"Node {owner}, which owns the key, did not answer.");
 
     private async Task<Proposed> StepAtAsync(NodeId owner, Key key, LockStep? step, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.ForwardStep(key, step, 0), deadline) is PeerReply.Stepped stepped
             ? new(stepped.Result, stepped.Entry)
             : new(Silent(owner), null);
+
+    /// <summary>The key's row shows who should propose. If the disk takes too long, the owner does.</summary>
+    private async Task<WriteResult> FetchAndChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    {
+        if (await rows.FetchAsync(key, cluster.Clock, deadline.NotAfter(cluster.Clock.RoundEnd)))
+            return await ChangeHereOrAtAsync(owner, key, change, deadline);
+        return await ChangeAtAsync(owner, key, change, deadline);
+    }
+
+    private Task<WriteResult> ChangeHereOrAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
+        writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == owner)
+            ? ChangeAsGuestAsync(owner, key, change, deadline)
+            : ChangeAtAsync(owner, key, change, deadline);
 
     private async Task<WriteResult> ChangeAsGuestAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {

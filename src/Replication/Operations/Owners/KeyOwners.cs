@@ -18,8 +18,8 @@ public sealed class KeyOwners
         (_cluster, _links, _own, _local) = (cluster, links, own, local);
 
     /// <summary>
-    /// The nodes that share the keys: the voters that do not yield and whose silos are active. If none of them has a
-    /// silo, all of them do, so the membership table never waits for itself.
+    /// The nodes that share the keys: the voters that do not yield, are neither slow nor cut off (rule R157), and whose
+    /// silos are active. If none of them has a silo, all of them do, so the membership table never waits for itself.
     /// </summary>
     public NodeSet Eligible
     {
@@ -27,6 +27,7 @@ public sealed class KeyOwners
         {
             var (members, silos) = (_cluster.Replicas.Quorum.Members, ActiveSilos);
             var voters = members - Yielding;
+            if (voters - _cluster.Replicas.Unfit is { IsEmpty: false } fit) voters = fit;
             // Embedded nodes that stop together still write the last states of their grains, under their share terms.
             if (voters.IsEmpty && silos.IsEmpty) return members;
             return (voters & silos) is { IsEmpty: false } withSilos ? withSilos : voters;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -23,6 +24,9 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     /// <summary>Null: large histories are not limited.</summary>
     internal HistoryBudget? Budget { get; init; }
 
+    /// <summary>Fetches the row that a proposer reads first. Null: the proposer waits for the disk itself.</summary>
+    internal RowFetcher? Rows { get; init; }
+
     public void Attach(IKeyGrains grains) => _grains = grains;
 
     /// <summary>Does nothing if the grains of a later silo were attached since.</summary>
@@ -38,6 +42,16 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         RunAsync(key, new(null, deadline) { Step = lockStep });
 
     private Task<Proposed> RunAsync(Key key, ProposerCall call) =>
+        Rows is { } rows && rows.IsCold(key) ? FetchAndRunAsync(rows, key, call) : RunWithinBudgetAsync(key, call);
+
+    private async Task<Proposed> FetchAndRunAsync(RowFetcher rows, Key key, ProposerCall call)
+    {
+        if (!await rows.FetchAsync(key, cluster.Clock, new(call.Deadline)).OffScheduler())
+            return new(RowFetching.TooSlow, null);
+        return await RunWithinBudgetAsync(key, call).OffScheduler();
+    }
+
+    private Task<Proposed> RunWithinBudgetAsync(Key key, ProposerCall call) =>
         Budget?.Join(key, call) is { } turn ? SubmitInTurnAsync(turn, call) : SubmitAsync(key, call);
 
     private Task<Proposed> SubmitInTurnAsync(HistoryBudget.Turn turn, ProposerCall call) =>

@@ -44,6 +44,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     public async Task<(NodeId From, T Answer)[]> AskAllAsync()
     {
         using var limit = After(cluster.Timing.Round / 4, () => _all.TrySetResult());
+        foreach (var slow in cluster.Replicas.Avoided.ToArray()) Skip(slow);
         Ask(Quorum.Members, full);
         if (Quorum.Members.Count > 1) await _all.Task;
         lock (_answers) return [.. _answers];
@@ -53,6 +54,13 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     public void Dispose()
     {
         lock (_answers) _answers.Clear();
+    }
+
+    /// <summary>Counts a peer as failed, so that it is neither asked nor waited for.</summary>
+    private void Skip(NodeId peer)
+    {
+        lock (_answers) _asked = _asked.With(peer);
+        Count(peer, null);
     }
 
     private void AskOthersIfNeeded()

@@ -14,6 +14,12 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>A concurrent clear costs another read; more reads than this cannot be explained by clears.</summary>
     private const int MaxEpochs = 8;
 
+    /// <summary>
+    /// What a slow peer is taken to answer. If the others disagree, the key's proposer settles that sooner than the
+    /// slow peer would.
+    /// </summary>
+    private static readonly Reply.Unreachable Avoided = new("The replica is much slower than the others.");
+
     private readonly ClusterContext _cluster;
     private readonly Key _key;
     private readonly Quorum _quorum;
@@ -28,6 +34,10 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private NodeId? _owner;
     private NodeSet _asked;
     private int _open;
+    private bool _hasOwnAnswer;
+
+    /// <summary>How many peers are to be asked once this node's replica has fetched the row.</summary>
+    private int _deferred;
     private bool _isByGrain;
     private bool _isOver;
     private ITimer? _timer;
@@ -74,7 +84,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     public void Receive(NodeId from, Reply reply)
     {
-        if (!Count(from, reply, null, isOfGrain: false)) Settle();
+        if (Count(from, reply, null, isOfGrain: false)) return;
+        if (from == _cluster.Self && TakeDeferred() is > 0 and var peers) Ask(peers);
+        Settle();
     }
 
     /// <summary>Counts the own grain's answer and asks the peers. The term is fetched while they answer.</summary>
@@ -162,11 +174,41 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
                 (_asked, _open, isOwner) = (_asked.With(link.Node), _open + 1, link.Node == _owner);
                 asked = new(_key, Epoch, _tally.Known) { WithPromise = _owner is not null && !isOwner };
             }
-            if (isOwner) AskOwner(link, asked);
+            if (_cluster.Replicas.Avoids(link)) Receive(link.Node, Avoided);
+            else if (isOwner) AskOwner(link, asked);
             else link.Send(new(asked) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace }, this);
+            if (link.Node == _cluster.Self && TryDefer(count - 1))
+            {
+                asked = null; // the round is counted when the peers are asked
+                break;
+            }
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
         Settle();
+    }
+
+    /// <summary>
+    /// Lets the first peers wait while this node's replica fetches the row, at most until the hedge. If the request
+    /// names the ballot of that row, they confirm it from memory instead of reading their disks too.
+    /// </summary>
+    private bool TryDefer(int peers)
+    {
+        if (peers == 0 || peers >= _quorum.Fewest) return false;
+        lock (_tally)
+        {
+            if (_hasOwnAnswer || _isOver) return false;
+            _deferred = peers;
+            return true;
+        }
+    }
+
+    private int TakeDeferred()
+    {
+        lock (_tally)
+        {
+            _hasOwnAnswer = true;
+            return Interlocked.Exchange(ref _deferred, 0);
+        }
     }
 
     private void AskOwner(IReplicaLink owner, Request.Read read) => owner.Send(
@@ -175,7 +217,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     /// <summary>
     /// This node's replica first, because it is the nearest, and then the owner. Other reachable peers next, rotated by
-    /// key to share the load.
+    /// key to share the load, and slow ones after those.
     /// </summary>
     private IReplicaLink? NextLink()
     {
@@ -185,7 +227,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         {
             if (!(_quorum.Members - _asked).Contains(link.Node)) continue;
             if (link.Node == _cluster.Self || link.Node == _owner) return link;
-            var rank = (link.IsReachable ? 0 : turns) + ((link.Node.Number + turn) % turns);
+            var tier = !link.IsReachable ? 2 : _cluster.Replicas.Slow.Contains(link.Node) ? 1 : 0;
+            var rank = (tier * turns) + ((link.Node.Number + turn) % turns);
             if (rank < lowest) (next, lowest) = (link, rank);
         }
         return next;

@@ -38,7 +38,8 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     {
         var (quorum, highest, heard) = (cluster.Replicas.Quorum, 0L, NodeSet.Of(cluster.Self));
         var peers = cluster.Replicas.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
-        foreach (var peer in peers.OrderBy(link => Examined(link) == 0)) // all rows of a new disk would be read
+        // A new disk comes last, because all its rows would be read.
+        foreach (var peer in peers.OrderBy(link => Examined(link) == 0).ThenBy(cluster.Replicas.Avoids))
             if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
                 (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
         // Last, so that it covers every row of a peer that was skipped because this replica had it.

@@ -10,6 +10,9 @@ namespace OrleansKv.Replication.Operations;
 internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum, ChangeDispatches dispatches)
 {
+    /// <summary>Rows that are fetched in parallel to measure them: so few that large ones stay in the cache.</summary>
+    private const int FetchedTogether = 8;
+
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
@@ -58,16 +61,17 @@ internal sealed class Coordinator(
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
     {
         // An earlier attempt may be what has made the keys too large (rule R109).
-        if (plan.MayWrite.Count > 0 && RefusalOfSize(plan) is { } tooLarge)
+        if (plan.MayWrite.Count > 0 && await RefusalOfSizeAsync(plan, deadline) is { } tooLarge)
             return (stamp.IsRetry ? await _instant.TryAsync(plan, stamp, deadline) : null) ?? tooLarge;
         if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
         // A lock may know more: it finds out whether a key without an entry can have lost ids.
         if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown)
             return read is WriteResult.NotApplied && cluster.Replicas.ReachesMajority
-                ? RefusalOfSize(plan) ?? read // large histories are the likely reason why it ran out of time
+                ? await RefusalOfSizeAsync(plan, cluster.Clock.RoundEnd) ?? read // large histories are a likely cause
                 : read;
         if (plan.Sharing == Sharing.Optional) return Starved;
-        return RefusalOfSize(plan) ?? await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+        return await RefusalOfSizeAsync(plan, deadline)
+            ?? await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 
     /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
@@ -102,12 +106,14 @@ internal sealed class Coordinator(
 
     /// <summary>Each lock carries its whole entry, so a thousand could load a gigabyte before one answers.</summary>
     /// <returns>Null if the keys are small enough in this node's replica, or too few to be worth reading.</returns>
-    private WriteResult? RefusalOfSize(TransactionPlan plan)
+    private async ValueTask<WriteResult?> RefusalOfSizeAsync(TransactionPlan plan, Deadline deadline)
     {
         if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
         var (values, bytes) = (0L, 0L);
-        foreach (var key in plan.Keys)
+        foreach (var (index, key) in plan.Keys.Index())
         {
+            if (replica.Rows.IsCold(key) && !await FetchAsync(plan.Keys.Skip(index).Take(FetchedTogether), deadline))
+                return RowFetching.TooSlow;
             if (!replica.TryReadRow(key, out var row) || row?.Entry is not { } entry) continue;
             if (entry.Epoch != ClearEpochs.Of(key, cluster.Terms.Epoch)) continue;
             // An overdue value expires before it is locked, and stays only in a history.
@@ -120,6 +126,15 @@ internal sealed class Coordinator(
         return null;
     }
 
+    private async Task<bool> FetchAsync(IEnumerable<Key> keys, Deadline deadline)
+    {
+        var fetched = await Task.WhenAll(keys.Select(key => replica.Rows.FetchAsync(key, cluster.Clock, deadline)));
+        return !fetched.Contains(false);
+    }
+
+    /// <summary>A guess that saves locks on contended keys. A row that is not in memory is not contended.</summary>
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
-        replica.TryReadRow(plan.Keys[index], out var row) ? row?.Entry?.Revision ?? 0 : 0) is true;
+        !replica.Rows.IsCold(plan.Keys[index]) && replica.TryReadRow(plan.Keys[index], out var row)
+            ? row?.Entry?.Revision ?? 0
+            : 0) is true;
 }

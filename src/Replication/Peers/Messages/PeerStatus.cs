@@ -25,4 +25,7 @@ public sealed record PeerStatus(
 
     /// <summary>The version that its changes use at least; 0: none.</summary>
     public long UsedPolicies { get; init; }
+
+    /// <summary>Null except in the answer to a ping, and from a node of release 0.7 or older.</summary>
+    internal SpeedReport? Speed { get; init; }
 }

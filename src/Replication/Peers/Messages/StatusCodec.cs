@@ -11,6 +11,9 @@ internal static class StatusCodec
     /// <summary>Another flag there: two versions of the history policies follow.</summary>
     private const int WithPolicies = 8;
 
+    /// <summary>A third flag: a <see cref="SpeedReport"/> follows.</summary>
+    private const int WithSpeed = 16;
+
     public static void Write(ByteWriter to, PeerStatus status)
     {
         to.Flag(status.HasVote);
@@ -23,8 +26,10 @@ internal static class StatusCodec
         var reason = status.IsYielding ? 1 : status.IsFilling ? 2 : 0;
         var hasPolicies = status.StoredPolicies > 0 || status.UsedPolicies > 0;
         if (hasPolicies) reason |= WithPolicies;
+        if (status.Speed is not null) reason |= WithSpeed;
         to.Byte((byte)(status.ActiveSilos.IsEmpty ? reason : reason | WithSilos));
         if (!status.ActiveSilos.IsEmpty) to.UInt32(status.ActiveSilos.Bits);
+        if (status.Speed is { } speed) Write(to, speed);
         if (!hasPolicies) return;
         to.Number(status.StoredPolicies);
         to.Number(status.UsedPolicies);
@@ -36,9 +41,10 @@ internal static class StatusCodec
             from.Flag(), from.Number(), from.Number(), from.Number(), from.Number(), from.Number(), from.Flag());
         var last = from.Byte();
         if ((last & WithSilos) != 0) status = status with { ActiveSilos = new(from.UInt32()) };
+        if ((last & WithSpeed) != 0) status = status with { Speed = ReadSpeed(ref from) };
         if ((last & WithPolicies) != 0)
             status = status with { StoredPolicies = from.Number(), UsedPolicies = from.Number() };
-        return (last & ~(WithSilos | WithPolicies)) switch
+        return (last & ~(WithSilos | WithPolicies | WithSpeed)) switch
         {
             0 => status,
             1 => status with { IsYielding = true },
@@ -46,4 +52,22 @@ internal static class StatusCodec
             var other => throw new CodecException($"{other} is no reason to own no keys."),
         };
     }
+
+    private static void Write(ByteWriter to, SpeedReport speed)
+    {
+        to.UInt32(speed.LatePeers.Bits);
+        to.Number(speed.Reads.Microseconds);
+        to.Flag(speed.Reads.IsSlow);
+        to.Number(speed.Commits.Microseconds);
+        to.Flag(speed.Commits.IsSlow);
+        to.Flag(speed.LacksMajority);
+    }
+
+    private static SpeedReport ReadSpeed(ref ByteReader from) => new()
+    {
+        LatePeers = new(from.UInt32()),
+        Reads = new(from.Number(), from.Flag()),
+        Commits = new(from.Number(), from.Flag()),
+        LacksMajority = from.Flag(),
+    };
 }

@@ -1,0 +1,19 @@
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Operations;
+
+/// <summary>Lets an operation wait for the rows that it is about to read from this node's replica.</summary>
+internal static class RowFetching
+{
+    public static readonly WriteResult.NotApplied TooSlow =
+        new("A node's disk did not complete a read in time. Try again.");
+
+    /// <returns>False if the row is not in memory by the deadline.</returns>
+    public static async Task<bool> FetchAsync(this RowFetcher rows, Key key, OperationClock clock, Deadline deadline)
+    {
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = clock.At(deadline, () => done.TrySetResult(false));
+        rows.Fetch(key, isFetched => done.TrySetResult(isFetched));
+        return await done.Task.OffScheduler();
+    }
+}

@@ -1,0 +1,27 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Peers;
+
+/// <summary>
+/// What a node has observed of its own speed and that of its peers (rule R157). It travels in pongs, but only to peers
+/// that have asked for it: release 0.7 would end the stream.
+/// </summary>
+internal sealed record SpeedReport
+{
+    /// <summary>The peers that answer this node much later than a majority does.</summary>
+    public NodeSet LatePeers { get; init; }
+
+    /// <summary>How long this node's disk takes to read a row.</summary>
+    public DiskSpeed Reads { get; init; }
+
+    /// <summary>How long this node's disk takes for a commit.</summary>
+    public DiskSpeed Commits { get; init; }
+
+    /// <summary>Whether this node reaches too few voters to complete an operation.</summary>
+    public bool LacksMajority { get; init; }
+}
+
+/// <summary>The speed of one kind of disk operation.</summary>
+/// <param name="Microseconds">The typical duration when it was last measured; 0 if it never was.</param>
+/// <param name="IsSlow">Whether the node has found that much longer than on a majority of the disks.</param>
+internal readonly record struct DiskSpeed(long Microseconds, bool IsSlow);

@@ -1,0 +1,147 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.SlowNodes;
+
+/// <summary>
+/// Samples how quickly the peers answer and how quickly this node's disk works, reports that to the peers, and keeps
+/// the <see cref="SlowVerdict"/> current (rule R157). All its times are fractions of <c>timing.suspicion</c>.
+/// </summary>
+/// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
+internal sealed class SlowNodeDetector(
+    ClusterContext cluster, PeerLinks links, RowFetcher rows, CommitMonitor commits, Func<bool> isFilling, ILogger log)
+{
+    /// <summary>The longest harmless delays, in thousandths of the suspicion: by default, in milliseconds.</summary>
+    private const long HarmlessAnswer = 50;
+    private const long HarmlessRead = 5;
+
+    /// <summary>An owner does not wait for its own commit, which matters only once its rows are far behind.</summary>
+    private const long HarmlessCommit = 500;
+
+    /// <summary>Intervals without a majority after which a peer is cut off. One that starts lacks it briefly.</summary>
+    private const int CutOffAfter = 3;
+
+    /// <summary>The lock for the judges and the verdict.</summary>
+    private readonly Lock _gate = new();
+    private readonly Dictionary<NodeId, DelayJudge> _answers = [];
+    private readonly DelayJudge _reads = new(HarmlessRead * cluster.Timing.Suspicion);
+    private readonly DelayJudge _commits = new(HarmlessCommit * cluster.Timing.Suspicion);
+
+    /// <summary>For each peer, the intervals in a row in which it has reported that it lacks a majority.</summary>
+    private readonly Dictionary<NodeId, long> _withoutMajority = [];
+    private volatile SpeedReport _report = new();
+
+    /// <summary>What this node tells its peers.</summary>
+    public SpeedReport Report => _report with { LacksMajority = cluster.Replicas.LacksMajority };
+
+    /// <summary>The time between two samples. Even an idle link is pinged that often.</summary>
+    private TimeSpan Interval => TimeSpan.FromMilliseconds(cluster.Timing.Suspicion / 2);
+
+    private IEnumerable<PeerLink> VotingPeers =>
+        links.All.Where(link => link.IsVoting && cluster.Replicas.Quorum.Members.Contains(link.Node));
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            lock (_gate) Sample();
+            UpdateVerdict();
+            // What was forwarded before the verdict would otherwise wait until its deadline.
+            foreach (var link in links.All.Where(cluster.Replicas.Avoids)) link.AbandonForwarded(Interval);
+            await cluster.Clock.PauseAsync((int)Interval.TotalMilliseconds, cancellation);
+        }
+    }
+
+    /// <summary>Draws the verdict from the latest reports. Called after each sample and each pong.</summary>
+    public void UpdateVerdict()
+    {
+        lock (_gate)
+        {
+            var before = cluster.Replicas.Slow;
+            var verdict = Judge() with { CutOff = NodeSet.Of(VotingPeers.Where(IsCutOff).Select(link => link.Node)) };
+            cluster.Replicas.Verdict = verdict;
+            foreach (var node in (verdict.Slow - before).ToArray())
+                Log.NodeSlow(log, cluster.Self, node, verdict.Reasons[node]);
+            foreach (var node in (before - verdict.Slow).ToArray()) Log.NodeNoLongerSlow(log, cluster.Self, node);
+        }
+    }
+
+    private SlowVerdict Judge()
+    {
+        var reports = new Dictionary<NodeId, SpeedReport> { [cluster.Self] = _report };
+        foreach (var link in VotingPeers)
+        {
+            // A node of release 0.7 would keep sending operations to the slow owner, and compete with the new one.
+            if (link.Speed is not { } report) return SlowVerdict.None;
+            reports[link.Node] = report;
+        }
+        return SlowVerdict.Of(reports, cluster.Replicas.Quorum);
+    }
+
+    private bool IsCutOff(PeerLink link) =>
+        link.Speed is { LacksMajority: true } && _withoutMajority.GetValueOrDefault(link.Node) >= CutOffAfter;
+
+    private void Sample()
+    {
+        foreach (var link in links.All)
+            _withoutMajority[link.Node] = link is { IsVoting: true, Speed.LacksMajority: true }
+                ? _withoutMajority.GetValueOrDefault(link.Node) + 1
+                : 0;
+
+        // A read that hangs has no duration yet.
+        var stuck = rows.Reads.LongestRunning;
+        var read = stuck >= Interval ? stuck : rows.Durations.TakeMedian();
+        _report = new()
+        {
+            LatePeers = SampleAnswers(),
+            Reads = SampleDisk(_reads, read, report => report.Reads),
+            Commits = SampleDisk(_commits, commits.Durations.TakeMedian(), report => report.Commits),
+        };
+    }
+
+    /// <returns>The peers that answer late.</returns>
+    private NodeSet SampleAnswers()
+    {
+        var delays = new Dictionary<NodeId, long> { [cluster.Self] = 0 };
+        foreach (var link in links.All)
+        {
+            var delay = link.Delays.TakeSample();
+            // A silent peer owns no keys anyway, and filling a disk congests its links by design.
+            if (link.IsVoting && !link.IsFilling && !isFilling()) delays[link.Node] = (long)delay.TotalMicroseconds;
+            if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * cluster.Timing.Suspicion);
+        }
+        foreach (var (peer, judge) in _answers)
+            judge.Add(delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer));
+        return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
+    }
+
+    /// <param name="duration">Null if this node's disk has done nothing of that kind in this interval.</param>
+    /// <param name="kind">Selects reads or commits.</param>
+    private DiskSpeed SampleDisk(DelayJudge judge, TimeSpan? duration, Func<SpeedReport, DiskSpeed> kind)
+    {
+        var others = new Dictionary<NodeId, long>();
+        foreach (var link in VotingPeers)
+            if (link.Speed is { } report)
+                others[link.Node] = kind(report).Microseconds;
+        var own = (long?)duration?.TotalMicroseconds;
+        judge.Add(own, OfMajority(others, without: cluster.Self));
+        return new(own ?? kind(_report).Microseconds, judge.IsSlow);
+    }
+
+    /// <summary>The longest delay in the fastest majority: what operations would cost without the given node.</summary>
+    /// <returns>Null if there is no majority without it.</returns>
+    private long? OfMajority(Dictionary<NodeId, long> delays, NodeId without)
+    {
+        var fastest = default(NodeSet);
+        foreach (var (node, delay) in delays.Where(node => node.Key != without).OrderBy(node => node.Value))
+        {
+            fastest = fastest.With(node);
+            if (cluster.Replicas.Quorum.IsMet(fastest)) return delay;
+        }
+        return null;
+    }
+}

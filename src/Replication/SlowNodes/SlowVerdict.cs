@@ -1,0 +1,51 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.SlowNodes;
+
+/// <summary>
+/// Which voters should own no keys although they answer (rule R157). It is a function of their reports alone, so nodes
+/// that hear each other agree on it, and do not compete for terms. A wrong verdict costs speed, and never safety.
+/// </summary>
+/// <param name="Reasons">For each slow node, a clause that tells the operator why it is slow.</param>
+internal sealed record SlowVerdict(IReadOnlyDictionary<NodeId, string> Reasons)
+{
+    public static readonly SlowVerdict None = new(new Dictionary<NodeId, string>());
+
+    /// <summary>The voters that are much slower than the others. They are always a minority.</summary>
+    public NodeSet Slow { get; } = NodeSet.Of(Reasons.Keys);
+
+    /// <summary>The peers that answer this node, but reach no majority themselves.</summary>
+    public NodeSet CutOff { get; init; }
+
+    /// <param name="reports">Of this node, and of the voters that it reaches.</param>
+    public static SlowVerdict Of(IReadOnlyDictionary<NodeId, SpeedReport> reports, Quorum quorum)
+    {
+        var reasons = new Dictionary<NodeId, string>();
+        var fit = quorum.Members;
+        while (!fit.IsEmpty)
+        {
+            // A slow link makes both its ends accuse each other. The name then decides, alike on all nodes.
+            var worst = fit.ToArray().MaxBy(node => (Evidence(node), node));
+            var rest = fit - NodeSet.Of(worst);
+            if (Evidence(worst) == 0 || !quorum.IsMet(rest)) break;
+            reasons[worst] = DiskReason(worst) ?? $"it answers {string.Join(", ", Accusers(worst).ToArray())} late";
+            fit = rest;
+        }
+        return new(reasons);
+
+        // A slow disk delays the requests of every node.
+        int Evidence(NodeId node) => DiskReason(node) is null ? Accusers(node).Count : fit.Count - 1;
+
+        // What a slow node observes of others does not count: the delay is probably its own.
+        NodeSet Accusers(NodeId node) =>
+            fit.Where(judge => reports.TryGetValue(judge, out var report) && report.LatePeers.Contains(node));
+
+        string? DiskReason(NodeId node) => reports.GetValueOrDefault(node) switch
+        {
+            { Reads.IsSlow: true } => "its disk reads slowly",
+            { Commits.IsSlow: true } => "its disk commits slowly",
+            _ => null,
+        };
+    }
+}

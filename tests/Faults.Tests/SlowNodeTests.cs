@@ -1,0 +1,173 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using OrleansKv.Faults.Network;
+
+namespace OrleansKv.Faults;
+
+/// <summary>Nodes that answer, but slowly or to no purpose. Outcomes are judged; the benchmark has the rates.</summary>
+/// <remarks>docs/operations.md, A slow node.</remarks>
+public sealed class SlowNodeTests
+{
+    private const int Keys = 40;
+
+    [NetworkFact]
+    public Task A_node_behind_a_congested_link_gives_up_its_keys() =>
+        OnSlowLinksAsync(inbound: new() { BytesPerSecond = 200_000 }, outbound: default, valueBytes: 50_000);
+
+    [LongNetworkFact]
+    public Task A_node_whose_packets_are_late_or_lost_in_one_direction_gives_up_its_keys() => OnSlowLinksAsync(
+        inbound: default,
+        outbound: new(IsCut: false, TimeSpan.FromMilliseconds(120), TimeSpan.FromMilliseconds(60), Loss: 0.05),
+        valueBytes: 100);
+
+    [LongFact]
+    public async Task A_throttled_node_gives_up_its_keys_with_silos_and_without()
+    {
+        foreach (var hasSilos in new[] { true, false })
+        {
+            await using var cluster = new LocalCluster(membership: "quorum", hasSilos: hasSilos);
+            await StartAsync(cluster);
+            using var end = new CancellationTokenSource();
+            var throttling = ThrottleAsync(cluster.C, end.Token);
+            try
+            {
+                await GivesUpItsKeysAsync(cluster, "it answers A, B late", () => ServeAsync(cluster, valueBytes: 100));
+            }
+            finally
+            {
+                await end.CancelAsync();
+                await throttling;
+            }
+            await NoneIsSlowAsync(cluster);
+        }
+    }
+
+    [SlowReadsFact]
+    public async Task A_node_whose_disk_reads_slowly_gives_up_its_keys_and_still_answers_when_it_hangs()
+    {
+        const int Rounds = 60;
+        const int ValueBytes = 20_000; // together three times the cache
+        await using var cluster = new LocalCluster(membership: "quorum", disk: new { reserveMiB = 64, cacheMiB = 16 });
+        var reads = new SlowReads(cluster.C, cluster.Home);
+        await StartAsync(cluster);
+        var round = 0;
+        while (round < Rounds) await ServeColdKeysAsync();
+
+        reads.Delay(100);
+        await GivesUpItsKeysAsync(cluster, "its disk reads slowly", ServeColdKeysAsync);
+        reads.Delay(600_000);
+        for (var i = 0; i < 5; i++) Assert.Empty(await ServeColdKeysAsync());
+        Assert.Empty(await ServeAsync([cluster.C], NextPrefix(), ValueBytes));
+
+        reads.Delay(0);
+        await NoneIsSlowAsync(cluster);
+        await cluster.CaughtUpAsync(cluster.C);
+
+        string NextPrefix() => $"cold{round++ % Rounds}";
+
+        Task<string[]> ServeColdKeysAsync() => ServeAsync([cluster.A, cluster.B], NextPrefix(), ValueBytes);
+    }
+
+    /// <summary>Without silos, so that no eviction takes the keys from E.</summary>
+    [LongNetworkFact]
+    public async Task One_of_five_nodes_that_reaches_only_one_other_gives_up_its_keys()
+    {
+        using var network = new TestNetwork(1, nodes: 5);
+        await using var cluster = new LocalCluster(network, hasSilos: false, names: "ABCDE");
+        await StartAsync(cluster);
+        foreach (var other in "BCD") network.Between("E", $"{other}", Wire.Cut);
+        await Poll.UntilAsync("E has no majority", async () => !await cluster.Nodes[4].Client.IsReadyAsync());
+
+        var round = 0;
+        await Poll.UntilAsync("A serves all keys", async () => await ServeAsync([cluster.A], $"k{round++}", 100) is []);
+        foreach (var node in cluster.Nodes.SkipLast(1)) Assert.Empty(await ServeAsync([node], $"k{round++}", 100));
+    }
+
+    private static async Task OnSlowLinksAsync(Wire inbound, Wire outbound, int valueBytes)
+    {
+        using var network = new TestNetwork(1);
+        await using var cluster = new LocalCluster(network, membership: "quorum");
+        await StartAsync(cluster);
+        foreach (var other in cluster.AllBut(cluster.C))
+        {
+            network.Set(other.Name, "C", inbound);
+            network.Set("C", other.Name, outbound);
+        }
+        await GivesUpItsKeysAsync(cluster, "it answers A, B late", () => ServeAsync(cluster, valueBytes));
+        network.Heal();
+        await NoneIsSlowAsync(cluster);
+    }
+
+    /// <param name="serve">One round of the load; returns its failures.</param>
+    private static async Task GivesUpItsKeysAsync(LocalCluster cluster, string reason, Func<Task<string[]>> serve)
+    {
+        await Poll.UntilAsync(
+            $"A and B say of C that {reason}",
+            async () =>
+            {
+                await serve();
+                return await SlowNodesAsync(cluster.A) == $"C: {reason}"
+                    && await SlowNodesAsync(cluster.B) == $"C: {reason}";
+            },
+            state: () => cluster.Log);
+        for (var round = 0; round < 10; round++) Assert.Empty(await serve());
+
+        Assert.Contains("C is much slower than the other nodes", cluster.A.Log, StringComparison.Ordinal);
+        await Poll.UntilAsync("the metric names the reason", async () =>
+            (await cluster.A.Client.GetAsync("/_/metrics")).Body.Contains(reason, StringComparison.Ordinal));
+        await cluster.C.ReadyAsync();
+    }
+
+    private static async Task StartAsync(LocalCluster cluster)
+    {
+        await cluster.StartAsync();
+        await NoneIsSlowAsync(cluster);
+    }
+
+    private static Task<TimeSpan> NoneIsSlowAsync(LocalCluster cluster) => Poll.UntilAsync(
+        "no node is slow",
+        async () => (await Task.WhenAll(cluster.Nodes.Select(SlowNodesAsync))).All(slow => slow is ""),
+        state: () => cluster.Log);
+
+    /// <summary>The slow nodes in the status of a node, each with its reason.</summary>
+    private static async Task<string> SlowNodesAsync(Node node)
+    {
+        var nodes = (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json().GetProperty("nodes").EnumerateArray();
+        return string.Join("; ",
+            from other in nodes
+            where other.GetProperty("slow").ValueKind != JsonValueKind.Null
+            select $"{other.GetProperty("node")}: {other.GetProperty("slow")}");
+    }
+
+    private static Task<string[]> ServeAsync(LocalCluster cluster, int valueBytes) =>
+        ServeAsync([cluster.A, cluster.B], "k", valueBytes);
+
+    /// <summary>Puts and gets keys of all owners at the given nodes, without retries.</summary>
+    /// <returns>The failures.</returns>
+    private static async Task<string[]> ServeAsync(Node[] nodes, string prefix, int valueBytes)
+    {
+        var failures = await Task.WhenAll(Enumerable.Range(0, Keys).Select(async number =>
+        {
+            var key = $"{prefix}/{number}";
+            var value = $"\"{RandomNumberGenerator.GetHexString(valueBytes)}\"";
+            var put = await nodes[number % nodes.Length].Client.PutAsync(key, value);
+            if (!put.IsSuccess) return $"put {key}: {put}";
+            var got = await nodes[(number + 1) % nodes.Length].Client.GetAsync($"/{key}");
+            return got.IsSuccess && got.Value() == value ? null : $"get {key}: {got.Status}";
+        }));
+        return [.. failures.OfType<string>()];
+    }
+
+    /// <summary>Lets the node run for one tick in thirteen, as a processor quota does.</summary>
+    private static async Task ThrottleAsync(Node node, CancellationToken end)
+    {
+        using var ticks = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        for (var tick = 0; !end.IsCancellationRequested; tick++)
+        {
+            if (tick % 13 == 0) node.Resume();
+            else node.Pause();
+            await ticks.WaitForNextTickAsync(CancellationToken.None);
+        }
+        node.Resume();
+    }
+}
