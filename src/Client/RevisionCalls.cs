@@ -49,9 +49,10 @@ public static class RevisionCalls
         var valid = Key.Existing(key);
         var history = await client.GetHistoryAsync(key, cancellationToken).ConfigureAwait(false);
         var old = Target(key, history, toRevision);
-#pragma warning disable RS0030 // an extension of a client has no clock
-        var (fate, why) = Reverts.Compare(valid, history.Revisions[0], old, TimeProvider.System.GetUtcNow());
+#pragma warning disable RS0030 // only for older nodes, which do not send their time
+        var now = history.StoreTime ?? TimeProvider.System.GetUtcNow();
 #pragma warning restore RS0030
+        var (fate, why) = Reverts.Compare(valid, history.Revisions[0], old, now);
         if (fate == RevertFate.Same) return old;
         if (why is not null) throw fate == RevertFate.Expired ? NotKept(why) : new(400, "bad-request", why);
         if (client is IChangeClient own)

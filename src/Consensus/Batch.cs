@@ -41,6 +41,9 @@ public sealed class Batch
     /// <summary>The ids that this node has seen the key drop (rules R108 and R125); null: none.</summary>
     internal DroppedIds? DroppedIds { get; init; }
 
+    /// <summary>Null: the time of the store is taken never to step.</summary>
+    internal IProposerClock? Clock { get; init; }
+
     /// <summary>Only needed with <see cref="DroppedIds"/>.</summary>
     internal Key Key { get; init; }
 
@@ -88,6 +91,7 @@ public sealed class Batch
     /// <returns>False if it has to wait for a lock.</returns>
     internal bool Add(Proposal proposal)
     {
+        if (proposal is { Change: not null } or { Step: LockStep.Take }) LowerFutureTimes();
         var (result, after) = proposal switch
         {
             { WaitsFor: { } held } when held == Entry.Lock => (Waits, null),
@@ -105,6 +109,15 @@ public sealed class Batch
     }
 
     private WriteResult Unaltered => new WriteResult.Committed(Entry.Revision, false);
+
+    /// <summary>Heals the entry before a change or a transaction is judged by its times (rule R151).</summary>
+    private void LowerFutureTimes()
+    {
+        if (Entry.Lock is not null || Clock?.CorrectionOf(FutureTimes.LatestOf(Entry)) is not { } now) return;
+        var lowered = FutureTimes.Lowered(Entry, now);
+        IsAltered |= !ReferenceEquals(lowered, Entry);
+        Entry = lowered;
+    }
 
     private bool LeaveOut(Proposal proposal)
     {
@@ -161,6 +174,8 @@ public sealed class Batch
         if (Dropped(change) is { } earlier) return (earlier, null);
         if (Entry.Lock is not null) return (change.IsGuest ? AskOwner : Waits, null);
         if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
+        // The time may have stepped while the retry waited here, so its node has to look it up again (rule R148).
+        if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);
         if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
         if (change.BuildsOnOverdueValue(Entry))
@@ -234,7 +249,7 @@ public sealed class Batch
             SinceTime = horizon.Time.Milliseconds,
             LogRevision = Math.Max(before.LogRevision, logRevision),
             History = HistoryRules.Next(
-                before, applied, policy, drops, EntryBytes - (value?.Bytes.Length ?? 0) - kept.Bytes),
+                before, applied, policy, drops, EntryBytes - (value?.Bytes.Length ?? 0) - kept.Bytes, Clock),
         };
     }
 

@@ -21,7 +21,16 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
     internal HistoryRule Rule { get; init; } = NoRule;
 
     /// <summary>When the oldest revision was replaced, in Unix milliseconds. Only if there is one.</summary>
-    internal long OldestReplacedAt => Past.SecondTime() ?? Current.Time;
+    internal long OldestReplacedAt
+    {
+        get
+        {
+            var next = Past.SecondTime() ?? Current.Time;
+            if (next <= Current.Time) return next;
+            // Its successor has the time of a wrong clock, but it had been replaced by each later change (rule R152).
+            return Past.Stamps().Skip(1).Append(Current).Min(later => later.Time);
+        }
+    }
 
     /// <summary>Reads the history that a backup holds. Versions of policies mean nothing in another cluster.</summary>
     /// <exception cref="CodecException">The bytes are not a history.</exception>

@@ -14,12 +14,15 @@ internal static class HistoryRules
     /// <param name="room">The bytes that the value and the ids leave.</param>
     /// <returns>Null if no policy covers the key.</returns>
     public static EntryHistory? Next(
-        Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room)
+        Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room, IProposerClock? clock)
     {
         if (RuleOf(before, offered) is not { Keeps: true } rule) return null;
         var stamp = RevisionStamp.Of(change);
         if (Of(before) is not { } old) return new(stamp, PastRevisions.None) { Rule = rule };
-        stamp = stamp with { Time = Math.Max(stamp.Time, old.Current.Time) };
+        // A clock that is behind must not make the predecessor look old, or it would be trimmed. So times fall only
+        // once the earlier one is known to be wrong (rule R152).
+        if (stamp.Time < old.Current.Time)
+            stamp = stamp with { Time = clock?.CorrectionOf(old.Current.Time) ?? old.Current.Time };
         if (drops != HistoryCut.None)
             return new(stamp, PastRevisions.None) { Rule = rule, Dropped = old.Current, Cut = drops };
         var past = old.Past.Add(new(old.Current, before.Value, before.ExpiresAt));

@@ -86,6 +86,9 @@ public sealed class Proposer(
     /// <summary>The dropped ids of this node's replica (rules R70 and R108); null: they are not kept.</summary>
     public DroppedIds? DroppedIds { get; init; }
 
+    /// <inheritdoc cref="Batch.Clock"/>
+    internal IProposerClock? Clock { get; init; }
+
     public bool HasEffects => _effects.Count > 0;
 
     /// <summary>When <see cref="Tick"/> is due, in milliseconds; MaxValue: never.</summary>
@@ -438,7 +441,13 @@ public sealed class Proposer(
     private Batch NextBatch(Entry start, long now)
     {
         var size = Math.Min(_queue.Count, Limits.BatchChanges);
-        var next = new Batch(start, remembered, size) { Counter = _ballot.Counter, DroppedIds = DroppedIds, Key = key };
+        var next = new Batch(start, remembered, size)
+        {
+            Counter = _ballot.Counter,
+            DroppedIds = DroppedIds,
+            Key = key,
+            Clock = Clock,
+        };
         if (_steps > 0) AddReleases(next);
         var released = next.Entry.Revision - start.Revision;
         var changes = released;

@@ -29,6 +29,9 @@ internal sealed class RetryLog
 
     public LogVersion Version => Head.Version;
 
+    /// <summary>The latest date of a first attempt among the notes; 0 without notes. Reads them all.</summary>
+    public long LatestDate => _runs.Select(run => run.Times.Max()).DefaultIfEmpty().Max();
+
     /// <summary>The number of notes that take room.</summary>
     /// <param name="earliest">The time of the store is at least this (rule R46).</param>
     public int CountAt(long earliest) => _runs.Sum(run => run.HasExpired(earliest) ? 0 : run.Names.Length);

@@ -20,6 +20,8 @@ internal sealed class RetryLogPage
     public const int LargestAppend = 10_000;
 
     private const int NoteBytes = 20;
+    private const string Folder = "_/membership/";
+    private const string Segments = ".retries/";
     private const string Segmented = "application/x-retry-log";
 
     /// <summary>The key of the head: in an existing range of system keys, so that it hides no legacy key.</summary>
@@ -50,7 +52,9 @@ internal sealed class RetryLogPage
     public Condition Unchanged => Version.Revision > 0 ? Condition.At(Version.Revision) : Condition.Absent;
 
     /// <summary>A segment is named after the revision that it copies, so whoever writes it writes the same.</summary>
-    public static Key SegmentKey(long revision) => SystemKey($".retries/{revision:D20}");
+    public static Key SegmentKey(long revision) => SystemKey($"{Segments}{revision:D20}");
+
+    public static bool IsSegment(Key key) => key.Text.StartsWith(Folder + Segments, StringComparison.Ordinal);
 
     public static bool IsOfSegmentedLog(Value? value) => value?.ContentType == Segmented;
 
@@ -71,7 +75,7 @@ internal sealed class RetryLogPage
 
     /// <summary>The next head, with only the new notes. The notes of this page must be in its segment.</summary>
     /// <param name="epoch">A clear epoch that a majority had entered before the clocks were read.</param>
-    /// <param name="latest">The time of the store is at most this (rule R46).</param>
+    /// <param name="latest">The time of the last clear, if the epoch is new or that time is earlier.</param>
     public Value Successor(IReadOnlyList<RetryNote> notes, long epoch, long latest)
     {
         var to = Header(notes.Count, epoch, latest);
@@ -80,7 +84,7 @@ internal sealed class RetryLogPage
     }
 
     private static Key SystemKey(string name) =>
-        Key.TryCreateAny($"_/membership/{name}", out var key, out _) ? key : default;
+        Key.TryCreateAny(Folder + name, out var key, out _) ? key : default;
 
     private static Value Encode(ByteWriter to, IReadOnlyList<RetryNote> notes)
     {
@@ -93,7 +97,6 @@ internal sealed class RetryLogPage
         return new(to.WrittenMemory, Segmented);
     }
 
-    /// <summary>A time of the last clear that lies ahead is from clocks that were wrong, and is lowered.</summary>
     private ByteWriter Header(int notes, long epoch, long latest)
     {
         var to = new ByteWriter((notes + 2) * NoteBytes);

@@ -145,4 +145,10 @@ public static class Limits
 
     /// <summary>Highest change number: a million a second for two thousand years.</summary>
     public const long LastChange = (1L << 56) - 1;
+
+    /// <summary>
+    /// How far a stored time may lie ahead of the store's before it counts as wrong. Nodes know that time only within
+    /// the round trip of a ping, and a reading of it may be a second or two old.
+    /// </summary>
+    internal const long ClockLeadMilliseconds = 5000;
 }

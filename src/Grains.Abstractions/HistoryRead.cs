@@ -13,6 +13,8 @@ public sealed class HistoryRead
 
     [Id(3)] internal long Bytes { get; init; }
 
+    [Id(4)] internal DateTimeOffset? StoreTime { get; init; }
+
     /// <summary>Converts a history into the form that is sent.</summary>
     public static HistoryRead From(KeyHistory history)
     {
@@ -22,6 +24,7 @@ public sealed class HistoryRead
             Revisions = [.. history.Revisions.Select(RevisionRead.From)],
             Cut = history.Cut,
             Bytes = history.Bytes,
+            StoreTime = history.StoreTime,
         };
     }
 
@@ -29,7 +32,11 @@ public sealed class HistoryRead
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
     public KeyHistory OrThrow() => Unavailable is { } reason
         ? throw new StoreUnavailableException(reason)
-        : new(Array.ConvertAll(Revisions, revision => revision.ToRevision()), Cut) { Bytes = Bytes };
+        : new(Array.ConvertAll(Revisions, revision => revision.ToRevision()), Cut)
+        {
+            Bytes = Bytes,
+            StoreTime = StoreTime,
+        };
 }
 
 /// <summary>One revision of a <see cref="HistoryRead"/>.</summary>

@@ -3,6 +3,7 @@ using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -15,6 +16,9 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     public DateTimeOffset? CertificateExpires => options.Certificates?.Expires;
 
     public string? ExpiringAuthority => options.Certificates?.Current.Expiry.Authority;
+
+    IClockMemory? INodeEnvironment.ClockMemory =>
+        Directory.Exists(options.DataFolder) ? new ClockFile(options.DataFolder) : null;
 
     /// <summary>The replica of a node in this process; it is not started yet.</summary>
     /// <param name="fatal">

@@ -187,10 +187,11 @@ internal sealed class EmbeddedNode(
     /// <summary>Another socket may take a free port before the node listens on it.</summary>
     private async Task OpenAsync(CancellationToken cancellation)
     {
+        var wait = new CertificateWait(DataFolder!, _log, time);
         for (var attempt = 1; ; attempt++)
             try
             {
-                await OpenAsync(_options.ToNode(Here), cancellation);
+                await OpenAsync(await wait.ReadAsync(() => _options.ToNode(Here), cancellation), cancellation);
                 return;
             }
             catch (StartException e) when (e.MayPass && _options.HasAnyPort && attempt < PortAttempts)

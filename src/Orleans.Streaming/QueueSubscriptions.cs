@@ -29,7 +29,9 @@ internal sealed class QueueSubscriptions(ILogger log)
         _streams.GetValueOrDefault(stream)?.Attached.GetValueOrDefault(subscription);
 
     /// <summary>The lookup has failed, and it is too early for the next one.</summary>
-    public bool IsPaused(StreamId stream, long now) => now < _streams.GetValueOrDefault(stream)?.PausedUntil;
+    public bool IsPaused(StreamId stream, long now) =>
+        // A longer pause is left from before the clock was set back.
+        _streams.GetValueOrDefault(stream)?.PausedUntil - now is > 0 and var left && left <= LongestPause;
 
     public void Park(StreamId stream, Lag lag)
     {

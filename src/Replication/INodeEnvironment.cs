@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -15,6 +16,9 @@ internal interface INodeEnvironment
 
     /// <inheritdoc cref="ClusterStatus.ExpiringAuthority"/>
     string? ExpiringAuthority => null;
+
+    /// <summary>Null if the node keeps nothing beside its store.</summary>
+    IClockMemory? ClockMemory => null;
 
     /// <summary>Creates the thread of the writer of a replica.</summary>
     IWriterThread Thread(string name);

@@ -97,6 +97,7 @@ internal sealed class ReplicaHealth(
             ExpiringAuthority = machine.ExpiringAuthority,
             FeatureLevel = disk.Level,
             StuckLock = background.StuckLock,
+            TimeStep = cluster.Steps.Last,
             Voters = change.Current.IsEmpty ? null : NamesOf(change.Current),
             Change = change.Next.IsEmpty ? null : new(
                 NamesOf(change.Next), NamesOf(voters.Known!.NewDisks), change.Filling.IsEmpty ? "handover" : "filling",

@@ -24,6 +24,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     private readonly CommitMonitor _commits;
     private readonly BackgroundWork _background;
     private readonly ReplicaHealth _health;
+    private readonly ClockSaver? _clockSaver;
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
@@ -45,12 +46,14 @@ public sealed class ReplicaHost : IAsyncDisposable
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
             (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log)
             {
-                ClockMeasured = () => Cluster?.Steps.Observe(),
+                ClockMeasured = () => Cluster?.Agreement.Observe(),
             });
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
         Cluster = new(
             _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
+        Cluster.Steps.Restore(machine.ClockMemory?.Load());
+        _clockSaver = machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
         Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes)) { Budget = new(Cluster, Replica) };
         var quorum = new QuorumOperations(Cluster, Replica, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
@@ -164,6 +167,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         await _server.StartAsync();
         _links.Start(link => CatchUp.Follow(link, _stop.Token));
         _running = _background.RunAsync(() => _health.HasMajority);
+        if (_clockSaver is not null) _running = Task.WhenAll(_running, _clockSaver.RunAsync(_stop.Token));
         _voters.Start();
     }
 

@@ -17,6 +17,8 @@ namespace OrleansKv.Silo;
 /// </summary>
 internal static class NodeProgram
 {
+    private const string LogCategory = "OrleansKv.Node";
+
     private static int _ending;
 
     /// <returns>The exit code: 0 after an orderly stop, otherwise one of <see cref="ExitCodes"/>.</returns>
@@ -61,14 +63,14 @@ internal static class NodeProgram
     private static async Task RunAsync(NodeArguments arguments, OptionSource source, CancellationToken stop)
     {
         var file = arguments.File;
-        var options = arguments.Options();
+        if (await ReadOptionsAsync(arguments, stop) is not { } options) return;
         var limits = ApiLimitsFile.Read(file.Limits);
         var hosts = new AllowedHosts(file.Nodes.Values.Select(node => node.Http), file.Hosts ?? []);
         var silo = file.Membership is { } membership ? SiloSettings.Of(options, membership) : null;
         using var trimming = LogTrimming.Start(arguments.LogLimit, TimeProvider.System);
         using var logs = LoggerFactory.Create(
             logging => NodeLogging.Configure(logging, file.Level, file.Format));
-        var log = logs.CreateLogger("OrleansKv.Node");
+        var log = logs.CreateLogger(LogCategory);
         Log.Starting(
             log, options.Node, Version, Addresses(options.Self, silo), Path.GetFullPath(options.DataFolder),
             Environment.ProcessId);
@@ -89,6 +91,23 @@ internal static class NodeProgram
             // Stopped during its start.
         }
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
+    }
+
+    /// <returns>Null if the node was stopped while it waited for its clock.</returns>
+    private static async Task<NodeOptions?> ReadOptionsAsync(NodeArguments arguments, CancellationToken stop)
+    {
+        var file = arguments.File;
+        if (file.Tls is null) return arguments.Options();
+        using var logs = LoggerFactory.Create(logging => NodeLogging.Configure(logging, file.Level, file.Format));
+        var wait = new CertificateWait(arguments.Data, logs.CreateLogger(LogCategory), TimeProvider.System);
+        try
+        {
+            return await wait.ReadAsync(arguments.Options, stop);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return null;
+        }
     }
 
     private static async Task ServeAsync(

@@ -45,6 +45,8 @@ internal static class SiloFactory
         builder.UseOrleans(silo =>
         {
             Configure(silo, options, address);
+            silo.Services.AddKeyedSingleton<TimeProvider>(
+                TimeProviderNames.Membership, new MembershipTime(replica.Cluster.StoreTime));
             SiloPortGuard.LimitConnections(silo, closing);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access, replica);
             SiloPortGuard.Guard(silo);
@@ -74,8 +76,8 @@ internal static class SiloFactory
             o.GatewayListeningEndpoint = options.Gateway.EndPoint;
         });
         silo.Configure<ClusterMembershipOptions>(DetectFailures);
-        silo.Services.AddKeyedSingleton<TimeProvider>(
-            TimeProviderNames.Membership, new MembershipTime(TimeProvider.System));
+        silo.Services.AddSingleton<SiloIdentity>();
+        silo.Services.AddSingleton<ILocalSiloDetails>(services => services.GetRequiredService<SiloIdentity>());
         // Silos publish their load to each other; placement here does not use it.
         silo.Configure<DeploymentLoadPublisherOptions>(o => o.DeploymentLoadPublisherRefreshTime = LoadPause);
         silo.Configure<GrainCollectionOptions>(
@@ -96,8 +98,11 @@ internal static class SiloFactory
         o.NumMissedProbesLimit = 3;
         o.TableRefreshTimeout = TimeSpan.FromSeconds(5);
         o.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
-        // A silo that takes longer to start is evicted by the others. On a loaded machine ten seconds are too few.
+        // A silo that takes longer to join gives up. On a loaded machine ten seconds are too few.
         o.MaxJoinAttemptTime = TimeSpan.FromSeconds(30);
+        // The others would compare its start with their own clocks, so one that is ahead would evict every new silo.
+        // They probe a joining silo anyway, and its node marks it dead before the next start.
+        o.EvictWhenMaxJoinAttemptTimeExceeded = false;
         o.DefunctSiloExpiration = TimeSpan.FromHours(1);
     }
 }

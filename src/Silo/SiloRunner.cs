@@ -182,7 +182,7 @@ internal sealed class SiloRunner(
         if (claim is not null) await claim.TakeAsync(_stop.Token);
         await DeadSilos.MarkAsync(table, address, $"{node.Node}", _silos, time, _stop.Token);
         if (_failedToJoin) await DeadSilos.MarkSilentAsync(table, time, _stop.Token);
-        await DeadSilos.RaiseGenerationAsync(table, address, _stop.Token);
+        await orleans.Services.GetRequiredService<SiloIdentity>().FollowEarlierSilosAsync(table, _stop.Token);
         _failedToJoin = true;
         await orleans.StartAsync(_startTimeout);
         _failedToJoin = false;

@@ -19,6 +19,11 @@ public sealed class Reverts
     [InlineData("90", HistoryCut.None, 60, "not created")]
     [InlineData("90", HistoryCut.None, 20, "unknown")] // an earlier key's history may have aged out
     [InlineData("90", HistoryCut.Purge, 60, "unknown")]
+    [InlineData("900", HistoryCut.None, 60, "unknown")] // created while a clock was ahead
+    [InlineData("80 900 20", HistoryCut.None, 60, "unknown")]
+    [InlineData("80 50 900", HistoryCut.None, 60, "50")]
+    [InlineData("80 50 70", HistoryCut.None, 60, "unknown")] // either of the two times may be the wrong one
+    [InlineData("90 80 50 70", HistoryCut.None, 85, "80")]
     public void A_key_goes_back_only_to_a_state_that_its_history_proves(
         string revisions, HistoryCut cut, int before, string expected)
     {
@@ -30,7 +35,8 @@ public sealed class Reverts
             cut);
         HistoryPolicy[] policies = [new("a/", 5, TimeSpan.FromHours(1)) { Since = Noon.AddMinutes(10) }];
         var time = Noon.AddMinutes(before);
-        var target = RevertTarget.Before(time, history, PolicyCoverage.Of("a/k", policies, time, Noon.AddMinutes(100)));
+        var now = Noon.AddMinutes(100);
+        var target = RevertTarget.Before(time, history, PolicyCoverage.Of("a/k", policies, time, now), now);
         Assert.Equal(expected, target switch
         {
             RevertTarget.Kept(var kept) => Print.Value(kept.Value!),

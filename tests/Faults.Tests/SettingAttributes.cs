@@ -35,6 +35,13 @@ public sealed class ClockFactAttribute : TierFactAttribute
     public ClockFactAttribute() : base(2) => Skip = FakeClock.Missing is { } why ? $"No test clock: {why}." : null;
 }
 
+/// <summary>A long test that sets the clocks of its processes.</summary>
+public sealed class LongClockFactAttribute : TierFactAttribute
+{
+    public LongClockFactAttribute() : base(3) =>
+        Skip = new ClockFactAttribute().Skip ?? new LongFactAttribute().Skip;
+}
+
 /// <summary>A long test on hosts in network namespaces.</summary>
 public sealed class LongNetworkFactAttribute : TierFactAttribute
 {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OrleansKv.Api.Keys;
 using OrleansKv.Api.Listing;
 
 namespace OrleansKv.Api.History;
@@ -19,6 +20,8 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         var read = await engine.GetHistoryAsync(request.Caller, key.Value, request.Aborted);
         if (read.Refusal is { } refusal) return Problems.Of(refusal);
         if (!RequestBudget.TryTake(request.Context, BytesOf(read.Value, values.Value))) return Problems.Overloaded();
+        if (read.Value.StoreTime is { } now)
+            request.Context.Response.Headers[ReadEndpoint.StoreTime] = $"{now.UtcDateTime:O}";
         return await JsonBody.SendObjectAsync(
             request.Context, json => HistoryJson.Write(json, key.Value.Text, read.Value, values.Value));
     }

@@ -38,6 +38,8 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
         {
             var applications = new ApplicationChecks(connection.Client, new(serving, Failover: true), terminal.Time);
             findings = [.. findings, .. await applications.FindAsync(cancellation)];
+            var clocks = new ClockChecks(connection.Client, new(serving, Failover: true), terminal);
+            findings = [.. findings, .. await clocks.FindAsync(cancellation)];
         }
         if (json) terminal.Out.WriteLine(JsonSerializer.Serialize([.. findings], FindingJson.Default.FindingArray));
         else Show(findings, examination);

@@ -200,6 +200,7 @@ internal sealed partial class Examination(
             yield return new(
                 $"{stuck.TrimEnd('.')}.",
                 "Until then the key cannot be changed. Start the nodes that are down, and free disk space.", true);
+        if (ClockChecks.StepAt(node) is { } step) yield return step;
         if (node.RefusedRedisCommands is { Count: > 0 } refused)
             yield return new(
                 $"The Redis port of {name} has refused commands that it does not support: "

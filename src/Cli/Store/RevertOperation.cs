@@ -149,7 +149,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
 
     private RevertTarget TargetOf(Key key, KeyHistory history) => command switch
     {
-        { Before: { } time } => RevertTarget.Before(time.SeenAt(_began), history, CoverageOf(key.Text)),
+        { Before: { } time } => RevertTarget.Before(time.SeenAt(_began), history, CoverageOf(key.Text), Now),
         { To: { } revision } => new RevertTarget.Kept(HistoryOperations.Find(key.Text, history, revision)),
         _ => RevertTarget.BeforeLast(history, _policies.Any(policy => PolicyCoverage.Covers(policy, key.Text))),
     };

@@ -24,8 +24,12 @@ internal abstract record RevertTarget
     };
 
     /// <summary>Finds the state before the first change at or after a time.</summary>
-    public static RevertTarget Before(DateTimeOffset time, KeyHistory history, PolicyCoverage coverage)
+    /// <param name="now">The time of the store.</param>
+    public static RevertTarget Before(
+        DateTimeOffset time, KeyHistory history, PolicyCoverage coverage, DateTimeOffset now)
     {
+        if (HistoryTimes.WhyUnreliable(history, time, now) is { } doubt)
+            return new Unknown($"{doubt} A clock was wrong: choose a revision with --to.");
         // A revision without a time is older than the policy, but may be newer than a time before the policy.
         if (history.Revisions.FirstOrDefault(one => one.Time is null || one.Time < time) is { } found)
             return found.Time is null && coverage.Unrecorded is { } why ? new Unknown(why) : new Kept(found);

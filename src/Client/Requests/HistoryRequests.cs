@@ -19,10 +19,12 @@ internal static class HistoryRequests
 
     /// <exception cref="NotSupportedException">The node keeps no histories.</exception>
     /// <inheritdoc cref="ReplyMap.Body" path="/exception"/>
-    public static KeyHistory Read(RetryResult<KvReply> ended) =>
-        ended is RetryResult<KvReply>.Answered(var reply, _) && IsUnknown(reply)
-            ? throw new NotSupportedException(HistoryJson.Unsupported)
-            : Read(ReplyMap.Body(ended));
+    public static KeyHistory Read(RetryResult<KvReply> ended)
+    {
+        var reply = ended is RetryResult<KvReply>.Answered(var answer, _) ? answer : null;
+        if (reply is not null && IsUnknown(reply)) throw new NotSupportedException(HistoryJson.Unsupported);
+        return Read(ReplyMap.Body(ended)) with { StoreTime = reply?.StoreTime };
+    }
 
     public static KeyHistory Read(ReadOnlyMemory<byte> body)
     {

@@ -16,6 +16,7 @@ internal sealed class CertificateChain
     {
         _links = [.. built.ChainElements.Select(element => element.Certificate)];
         IsExpired = built.ChainPolicy.VerificationTime > Expiry.Time;
+        IsEarly = built.ChainPolicy.VerificationTime < ValidFrom;
         Problem = ProblemOf(built, authorities);
     }
 
@@ -29,6 +30,12 @@ internal sealed class CertificateChain
     public string? Problem { get; }
 
     public bool IsExpired { get; }
+
+    /// <summary>Whether the chain is not valid yet, which usually means that the clock is wrong.</summary>
+    public bool IsEarly { get; }
+
+    /// <summary>The latest beginning in the chain.</summary>
+    public DateTimeOffset ValidFrom => _links.Max(link => link.NotBefore).ToUniversalTime();
 
     /// <summary>The CAs above the certificate, beginning with its issuer.</summary>
     public IEnumerable<X509Certificate2> Issuers => _links.Skip(1);
@@ -88,6 +95,7 @@ internal sealed class CertificateChain
         if (IsExpired)
             return $"{(Expiry.Authority is { } name ? $"its CA '{name}'" : "it")} has expired, and was valid until "
                 + $"{Expiry.Time:u} ({X509ChainStatusFlags.NotTimeValid})";
+        if (IsEarly) return $"it is not valid before {ValidFrom:u} ({X509ChainStatusFlags.NotTimeValid})";
 
         // A company's issuing CA may be trusted without its root, which then vouches for no other CA. Only the missing
         // root is excused: signatures, dates and constraints up to that CA must be right. The bytes are compared,

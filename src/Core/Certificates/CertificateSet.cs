@@ -17,7 +17,7 @@ internal sealed class CertificateSet
         var own = files[1].WithKey(files[2]);
         var chain = CertificateChain.Of(own.Certificate, own.Bundle, Authorities);
         if (chain.Problem is { } problem)
-            throw new IOException($"{files[1].Path} is not valid: {problem}. {Advice(chain, owner)}");
+            throw new IOException($"{files[1].Path} is not valid: {problem}. {Advice(chain, owner)}", CauseIn(chain));
         var named = CertificateOwner.In(own.Certificate, owner.Cluster);
         if (!owner.DnsName.Equals(named?.DnsName, StringComparison.OrdinalIgnoreCase))
             throw new IOException(
@@ -44,11 +44,15 @@ internal sealed class CertificateSet
     public bool IsMadeOf(CertificateFile[] files) =>
         files.Zip(_files).All(pair => pair.First.Content.SequenceEqual(pair.Second.Content));
 
+    private static CertificateDatesException? CauseIn(CertificateChain chain) =>
+        chain.IsEarly || chain.IsExpired ? new(chain.ValidFrom, chain.Expiry.Time) : null;
+
     private static string Advice(CertificateChain chain, CertificateOwner owner) => chain switch
     {
         { IsExpired: true, Expiry.Authority: not null } => "Replace the CA: docs/certificates.md has the steps.",
         { IsExpired: true } =>
             $"'./kv certs renew {(owner.IsClient ? "--client " : "")}{owner.Name}' or your own CA creates a new one.",
+        { IsEarly: true } => "Check the clock of this machine.",
         _ => "Check that ca.crt has its CA, that any intermediate CAs are in one of the two files, and that the clock "
             + "is right.",
     };

@@ -13,6 +13,9 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>Whether earlier revisions are stored, including those that are hidden until they are trimmed.</summary>
     internal bool HasStoredPast { get; init; }
 
+    /// <summary>The time of the read by the clocks of the nodes; null if the node does not say.</summary>
+    internal DateTimeOffset? StoreTime { get; init; }
+
     /// <summary>Whether some of the stored revisions are hidden.</summary>
     internal bool HasHiddenPast { get; init; }
 
@@ -28,7 +31,8 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
 /// <param name="Revision">The revision that the change gave the key.</param>
 /// <param name="Kind">What the change did.</param>
 /// <param name="Time">
-/// When the change was made, by the clocks of the cluster; never before the previous one. Null: not recorded.
+/// When the change was made, by the clocks of the cluster; not before the previous one, unless that time came from a
+/// wrong clock. Null: not recorded.
 /// </param>
 /// <param name="Value">Set for a put.</param>
 /// <param name="ExpiresAt">When the value was due to expire; null: never.</param>

@@ -95,6 +95,9 @@ public sealed record ClusterStatus(
     /// <summary>Names a key whose transaction lock the node has failed to release; null if there is none.</summary>
     public string? StuckLock { get; init; }
 
+    /// <summary>The last step of the store's time that the node has seen since its start; null: none.</summary>
+    public TimeStep? TimeStep { get; init; }
+
     /// <summary>The node that answers was removed from the cluster, and serves no keys.</summary>
     public bool Removed { get; init; }
 
@@ -125,6 +128,11 @@ public sealed record BackupStatus(DateTimeOffset? Last, bool Overdue, BackupSche
 /// <param name="Newest">When the newest of them began; null if the node has seen none.</param>
 /// <param name="Problem">Why the last attempt failed; null if it did not.</param>
 public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? Newest, string? Problem);
+
+/// <summary>A step of the time by which keys expire: the clocks of most nodes were set.</summary>
+/// <param name="Seconds">The size of the step; negative for a step back.</param>
+/// <param name="AgoSeconds">How long ago the node saw it.</param>
+public sealed record TimeStep(double Seconds, double AgoSeconds);
 
 /// <summary>A key with its rates, which are estimated from a sample.</summary>
 /// <param name="Application">Null for an ordinary key.</param>

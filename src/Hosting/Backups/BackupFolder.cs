@@ -61,6 +61,13 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         return null;
     }
 
+    /// <summary>
+    /// The backups with a later date than one that was just made. They are never pruned, because the wrong clock may
+    /// also be the present one.
+    /// </summary>
+    public IEnumerable<string> DatedAfter(DateTimeOffset now) =>
+        Before(DateTimeOffset.MaxValue).Where(backup => backup.Started > now).Select(PathOf);
+
     /// <summary>Reads the whole file, but only the first time and after it has changed.</summary>
     public async Task<bool> IsIntactAsync(BackupHeader backup, CancellationToken stop)
     {

@@ -101,5 +101,6 @@ internal sealed class BackupSchedule(
         (_newest, _status) = (backup, _status with { Newest = backup.Started, Problem = null });
         await completed();
         await folder.PruneAsync(backup, stop);
+        foreach (var ahead in folder.DatedAfter(backup.Started + _interval)) Log.BackupAhead(log, ahead);
     }
 }

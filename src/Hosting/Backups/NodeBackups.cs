@@ -40,7 +40,11 @@ internal sealed class NodeBackups
     /// <summary>Null on a node that was removed: it makes no backups, and hears of none.</summary>
     public BackupStatus? Status => _replica.IsRemoved
         ? null
-        : new(Last, _schedule?.IsOverdue ?? _time.GetUtcNow() - Last > Forgotten, _schedule?.Status);
+        : new(Last, _schedule?.IsOverdue ?? IsLastForgotten, _schedule?.Status);
+
+    /// <summary>A time far ahead came from a wrong clock, and must not hide that backups have stopped.</summary>
+    private bool IsLastForgotten => _time.GetUtcNow() - Last > Forgotten
+        || Last?.ToUnixTimeMilliseconds() - _replica.Cluster.StoreTime.Median.Latest > Forgotten.TotalMilliseconds;
 
     private DateTimeOffset? Last => Math.Max(Volatile.Read(ref _stored), Volatile.Read(ref _unsaved)) is > 0 and var at
         ? DateTimeOffset.FromUnixTimeMilliseconds(at)
@@ -69,6 +73,8 @@ internal sealed class NodeBackups
     private Task TickAsync(BackupSchedule schedule, CancellationToken stop)
     {
         if (_replica is not { IsReady: true, ClusterId: { } cluster }) return Task.CompletedTask;
+        // For a moment after this node's clock was set, the time of the store reads as 1970.
+        if (!_replica.Cluster.StoreTime.Median.IsKnown) return Task.CompletedTask;
         var place = 1 + Array.IndexOf(_replica.Members.ToArray(), _options.Node);
         var turn = TimeSpan.FromSeconds(place * Math.Min(0.5, _options.Backup.IntervalSeconds / 20.0));
         return schedule.TickAsync(cluster, () => Task.Delay(turn, _time, stop), stop);

@@ -14,7 +14,7 @@ internal sealed class CertificateMonitor : IDisposable
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private string? _problem;
-    private DateTimeOffset _nextWarning;
+    private long? _warnedAt;
 
     public CertificateMonitor(NodeId node, ClusterCertificates certificates, ILogger log, TimeProvider time)
     {
@@ -31,7 +31,7 @@ internal sealed class CertificateMonitor : IDisposable
         {
             if (_certificates.Refresh())
             {
-                _nextWarning = default;
+                _warnedAt = null;
                 Log.CertificateChanged(_log, _node, _certificates.Expires);
             }
             _problem = null;
@@ -47,8 +47,9 @@ internal sealed class CertificateMonitor : IDisposable
     {
         var now = _time.GetUtcNow();
         var expiry = _certificates.Current.Expiry;
-        if (expiry.Time - now > CertificateExpiry.Notice || now < _nextWarning) return;
-        _nextWarning = now + WarningPause;
+        if (expiry.Time - now > CertificateExpiry.Notice) return;
+        if (_warnedAt is { } last && _time.GetElapsedTime(last) < WarningPause) return;
+        _warnedAt = _time.GetTimestamp();
         var advice = expiry.Authority is { } authority
             ? $"its CA '{authority}' ends then, so replace the CA as in docs/certificates.md"
             : $"'./kv certs renew {_node}' creates a new one";

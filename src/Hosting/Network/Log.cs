@@ -61,4 +61,14 @@ internal static partial class Log
         "{Node} may open only {Files} files, so it accepts {Connections} connections of clients instead of {Wanted}:"
         + " raise the limit ('ulimit -n', or LimitNOFILE of systemd)")]
     public static partial void FewFiles(ILogger log, NodeId node, int? files, int connections, int wanted);
+
+    [LoggerMessage(137, LogLevel.Warning,
+        "The node waits for the clock of this machine: it shows {Now:u}, but the certificate is valid from {From:u}"
+        + " until {Until:u}. Set the clock, for example by NTP. If it is right, replace the certificate")]
+    public static partial void WaitingForClock(
+        ILogger log, DateTimeOffset now, DateTimeOffset from, DateTimeOffset until);
+
+    [LoggerMessage(138, LogLevel.Warning,
+        "The backup {File} is dated in the future, but is not the newest: a clock was wrong. Delete or rename it")]
+    public static partial void BackupAhead(ILogger log, string file);
 }

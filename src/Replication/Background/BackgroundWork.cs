@@ -137,7 +137,7 @@ internal sealed class BackgroundWork
     {
         for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
         {
-            _cluster.Steps.Observe(); // a single node gets no pongs
+            _cluster.Agreement.Observe(); // a single node gets no pongs
             MeasureStore();
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();

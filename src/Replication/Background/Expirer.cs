@@ -31,6 +31,9 @@ internal sealed class Expirer
     private const int WalkPause = 5;
     private const int RetryAfter = 1000;
 
+    /// <summary>The pause between two looks at a segment of the retry log that a step has made overdue.</summary>
+    private const int SegmentPause = 10_000;
+
     /// <summary>
     /// Keys that expire together share frames and commits. A change of a client waits for one such chunk at most.
     /// </summary>
@@ -64,6 +67,9 @@ internal sealed class Expirer
     /// <summary>The version of the history policies at the last walk, and when it was first seen here.</summary>
     private (long Version, long Since) _policies;
     private long _busyUntil;
+
+    /// <summary>The steps back of the store's time that the last walk has taken into account.</summary>
+    private int _stepsBack;
 
     public Expirer(Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
     {
@@ -159,10 +165,13 @@ internal sealed class Expirer
     /// </summary>
     private void Step()
     {
+        var stepsBack = _cluster.Steps.StepsBack;
         var now = Now;
-        if (_cluster.Policies.Last.Version is var version && version != _policies.Version)
+        var version = _cluster.Policies.Last.Version;
+        if (version != _policies.Version || stepsBack != _stepsBack)
         {
-            // Other policies make other histories due.
+            // Other policies make other histories due. After a step back, locks and retries are queued for too late.
+            _stepsBack = stepsBack;
             _policies = (version, now);
             _walk.Restart();
         }
@@ -227,6 +236,7 @@ internal sealed class Expirer
         var at = NeedsActionAt(key, entry, now);
         if (at == 0) return null;
         var turn = _turns.TurnOf(key, at, now);
+        if (RetryLogPage.IsSegment(key) && at > _cluster.RetryLog.ExpiryTime) turn = Math.Max(turn, now + SegmentPause);
         if (turn <= now) return entry;
         // Not through the announcements, where this time could replace that of a later commit.
         _expiries.Set(key, turn);
@@ -237,6 +247,8 @@ internal sealed class Expirer
     private long NeedsActionAt(Key key, Entry? entry, long now) => entry switch
     {
         null => 0,
+        // A lock with a wrong time would be due only from now at each look, so a node's later turn would never come.
+        { Lock: { } held } when FutureTimes.IsAhead(held.ArrivedAt, now) => 1,
         { Lock: { } held } => Math.Min(held.ArrivedAt + _cluster.Timing.Suspicion, now),
         _ => DueAt(key, entry),
     };

@@ -19,7 +19,8 @@ internal sealed class RetryLogUpkeep(ClusterContext cluster, Replica replica, IL
     public void Tick()
     {
         var copy = cluster.RetryLog;
-        if ((copy.LacksClear || LacksSegments) && cluster.Node.HasVote)
+        var isClearAhead = cluster.Agreement.CorrectionOf(copy.Last.Version.ClearedBy.Milliseconds) is not null;
+        if ((copy.LacksClear || isClearAhead || LacksSegments) && cluster.Node.HasVote)
             _ = cluster.ReadRetryLogAsync(cluster.Clock.Deadline);
         copy.ForgetExpired();
         if (copy.Problem is { } problem && _warnings.IsDue(ProblemCodes.ManyRetries))

@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Clocks;
 /// Notices when the time of the store is set, forward or back, by comparing it with the monotonic clock (rule R148).
 /// Two readings of that time cannot be compared if such a step lies between them. Thread-safe.
 /// </summary>
-internal sealed class ClockSteps(StoreTime time)
+internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
 {
     /// <summary>
     /// Clocks drift apart by at most one millisecond in so many. That is no step, however long it lasts.
@@ -12,7 +12,6 @@ internal sealed class ClockSteps(StoreTime time)
     private const double DriftPeriod = 5000;
 
     private readonly Lock _gate = new();
-    private readonly long _started = time.GetTimestamp();
 
     /// <summary>
     /// The least and the most by which the store's time leads the monotonic clock, from all readings since the last
@@ -22,11 +21,72 @@ internal sealed class ClockSteps(StoreTime time)
     private double _mostLead = double.MaxValue;
     private long _observedAt;
     private long? _steppedAt;
+    private long _lastSize;
+    private volatile int _stepsBack;
+
+    /// <summary>The last reading of the process before this one; null if there is none.</summary>
+    private SavedReading? _saved;
+
+    /// <summary>When this process first knew the time of the store.</summary>
+    private long? _firstReadAt;
 
     /// <summary>Raised with the size of each step in milliseconds, which is negative for a step back.</summary>
     public event Action<long>? Stepped;
 
-    private long Monotonic => (long)time.GetElapsedTime(_started).TotalMilliseconds;
+    /// <summary>Counts the steps back, after which any time that was computed from the present is too late.</summary>
+    public int StepsBack => _stepsBack;
+
+    /// <summary>The last step that this process saw; null if there was none.</summary>
+    public TimeStep? Last
+    {
+        get
+        {
+            lock (_gate)
+                return _lastSize != 0 && _steppedAt is { } at
+                    ? new(_lastSize / 1000.0, (Monotonic - at) / 1000.0)
+                    : null;
+        }
+    }
+
+    private long Monotonic => time.Uptime;
+
+    /// <summary>Continues from the reading of an earlier process. Called before the first observation.</summary>
+    public void Restore(SavedReading? saved)
+    {
+        _saved = saved;
+        _steppedAt = Monotonic - saved?.SinceStep;
+    }
+
+    /// <returns>The reading for the next process; null while the time is not known.</returns>
+    public SavedReading? ToSave()
+    {
+        var median = time.Median;
+        var now = Monotonic;
+        Observe();
+        if (!median.IsKnown) return null;
+        // A step during the last downtime still matters if the node restarts again while clients retry.
+        var earliest = Math.Min(median.Earliest, EarliestWithoutDowntime(timing.Grace));
+        lock (_gate) return new(earliest, now, Monotonic - _steppedAt);
+    }
+
+    /// <summary>
+    /// The earliest time of the store, less whatever a step forward may have added to it while this node was down, if
+    /// that was within so many milliseconds (rule R149).
+    /// </summary>
+    public long EarliestWithoutDowntime(long milliseconds)
+    {
+        var earliest = time.Median.Earliest;
+        var now = Monotonic;
+        long watched;
+        lock (_gate) watched = now - _firstReadAt ?? 0;
+        if (_saved is not { } saved || watched > milliseconds) return earliest;
+
+        // If only the process has restarted, the monotonic clock confirms the downtime, and no retry has to suffer.
+        var elapsed = now - saved.Uptime;
+        var unexplained = Math.Abs(earliest - saved.Time - elapsed);
+        if (elapsed >= 0 && unexplained <= ClockCheck.Tolerance + (elapsed / DriftPeriod)) return earliest;
+        return Math.Min(earliest, saved.Time + watched);
+    }
 
     /// <summary>Whether a step was seen within so many milliseconds, up to and including this call.</summary>
     public bool HasSteppedWithin(long milliseconds)
@@ -54,6 +114,13 @@ internal sealed class ClockSteps(StoreTime time)
         var least = median.Earliest - after;
         var most = median.Latest - before;
 
+        if (_firstReadAt is null)
+        {
+            // However long the node was down, the time must not be earlier than when it stopped.
+            _firstReadAt = _observedAt = after;
+            if (_saved is { } saved) _leastLead = saved.Time - after;
+        }
+
         var drift = (after - _observedAt) / DriftPeriod;
         _observedAt = after;
         _leastLead = Math.Max(_leastLead - drift, least);
@@ -65,6 +132,8 @@ internal sealed class ClockSteps(StoreTime time)
         _leastLead = least;
         _mostLead = most;
         _steppedAt = after;
-        return isForward ? contradiction : -contradiction;
+        _lastSize = isForward ? contradiction : -contradiction;
+        if (!isForward) _stepsBack++;
+        return _lastSize;
     }
 }

@@ -5,14 +5,20 @@ namespace OrleansKv.Replication.Clocks;
 /// They fire up to 100 ms late. Orleans samples the thread pool ten times a second; those samples are taken at the
 /// ticks, too, and each is up to 100 ms before the moment at which Orleans counts it as late. So it notices only stalls
 /// that are longer than that.
+/// <para>
+/// Orleans' timers wait for a time of day, so this one does not follow steps: after a step back of an hour, no silo
+/// would be probed for that hour.
+/// </para>
 /// </remarks>
 public sealed class MembershipTime(TimeProvider clock) : TimeProvider
 {
     private static readonly TimeSpan Sampling = TimeSpan.FromMilliseconds(SharedTick.Short);
 
+    private readonly MonotonicTime _steady = new(clock);
+
     public override long TimestampFrequency => clock.TimestampFrequency;
 
-    public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
+    public override DateTimeOffset GetUtcNow() => _steady.GetUtcNow();
 
     public override long GetTimestamp() => clock.GetTimestamp();
 

@@ -14,6 +14,9 @@ public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeP
     /// <summary>By the clock of this node alone: it decides about no expiry. Never before 1970.</summary>
     public long OwnUnixNow => Math.Max(0, machine.GetUtcNow().ToUnixTimeMilliseconds());
 
+    /// <summary>The monotonic clock of the machine in milliseconds, which all its processes share.</summary>
+    internal long Uptime => (long)machine.GetElapsedTime(0).TotalMilliseconds;
+
     public ClockReading Median
     {
         get

@@ -13,6 +13,9 @@ internal sealed class WatchCursor
     /// <summary>Null in an ordinary watch.</summary>
     private RevisionTrail? _trail;
 
+    /// <summary>The steps back of the store's time before the trail began.</summary>
+    private int _stepsBack;
+
     /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
     private long _watermarksAfter;
 
@@ -22,6 +25,7 @@ internal sealed class WatchCursor
         LastEventAt = context.Cluster.Clock.Now;
         StaleUpTo = context.Reads.Ticket;
         var isNew = query.Token is null;
+        _stepsBack = Cluster.Steps.StepsBack;
         // The token of an ordinary watch does not say when that began.
         if (query.History) _trail = isNew ? TrailFromNow() : new(start.Trail ?? new(From: 0, []));
         _watermarksAfter = isNew ? context.Feed.WatermarkNumber : long.MaxValue;
@@ -32,7 +36,11 @@ internal sealed class WatchCursor
     public WatchToken Token { get; set; }
 
     /// <summary>Why the changes after the token cannot be delivered; null when they can.</summary>
-    public string? ResyncReason { get; set; }
+    public string? ResyncReason
+    {
+        get => field ??= SpansAStepBack ? "The clocks of the cluster were set back." : null;
+        set;
+    }
 
     /// <summary>
     /// Reads up to this ticket may be older than what the client has received: from another node, or from a page.
@@ -45,6 +53,10 @@ internal sealed class WatchCursor
     public long Position => Token.Positions[Cluster.Self];
 
     private ClusterContext Cluster => _context.Cluster;
+
+    /// <summary>Whether new revisions may look older than this watch of histories, and be skipped (R152).</summary>
+    private bool SpansAStepBack => _trail is not null && (_stepsBack != Cluster.Steps.StepsBack
+        || FutureTimes.IsAhead(_trail.Position.From, Cluster.StoreTime.Median.Latest));
 
     /// <summary>A watch of histories begins after this revision.</summary>
     public void Skip(Key key, long revision) => _trail?.Skip(key, revision);
@@ -60,6 +72,7 @@ internal sealed class WatchCursor
     {
         ResyncReason = null;
         _delivered.Clear();
+        _stepsBack = Cluster.Steps.StepsBack;
         if (_trail is not null) _trail = TrailFromNow();
         _watermarksAfter = _context.Feed.WatermarkNumber;
         Token = Token with

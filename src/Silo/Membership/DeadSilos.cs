@@ -72,23 +72,6 @@ internal static class DeadSilos
                 await MarkAsync(table, silo.SiloAddress, cancellation);
     }
 
-    /// <summary>
-    /// Makes the next silo of this process newer than all earlier ones at its address: Orleans takes it for dead
-    /// otherwise. Generations are times of day in seconds, so that after a clock was ahead and has been corrected, no
-    /// silo could start until the clock had caught up.
-    /// </summary>
-    public static async Task RaiseGenerationAsync(
-        IMembershipTable table, IPEndPoint self, CancellationToken cancellation)
-    {
-        var silos = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1.SiloAddress);
-        var newest = silos.Where(silo => silo.Endpoint.Equals(self)).Select(silo => silo.Generation)
-            .DefaultIfEmpty().Max();
-        while (SiloAddress.AllocateNewGeneration() < newest)
-        {
-            // Each call returns a higher one: an hour takes 3,600 calls.
-        }
-    }
-
     /// <returns>The silos whose heartbeats have stopped, after at most <see cref="Silence"/>.</returns>
     public static async Task<IReadOnlyList<MembershipEntry>> FindSilentAsync(
         IMembershipTable table, IReadOnlyList<MembershipEntry> silos, TimeProvider time,

@@ -66,9 +66,20 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
         CheckChanges(ballot, proposed);
     }
 
-    /// <summary>A lock keeps the revision (rule R89), and so does a trim of the history (rule R134).</summary>
-    private static bool IsSame(Entry a, Entry b) =>
-        a with { Lock = null, History = null } == b with { Lock = null, History = null };
+    /// <summary>A lock keeps the revision (rule R89), and so do a trim (R134) and lowered times (R151).</summary>
+    private static bool IsSame(Entry a, Entry b) => a == b || WithinRevision(a) == WithinRevision(b);
+
+    private static Entry WithinRevision(Entry entry) => entry with
+    {
+        Lock = null,
+        History = null,
+        SinceTime = 0,
+        Applied = [.. entry.Applied.Select(applied => applied with { SentBy = 0 })],
+    };
+
+    /// <summary>Whether a later entry has the id as it was, or with a lowered time (rule R151).</summary>
+    private static bool Keeps(Entry later, AppliedChange applied) => later.Find(applied.Id) is { } kept
+        && kept.SentBy <= applied.SentBy && kept with { SentBy = applied.SentBy } == applied;
 
     private void CheckFollows(Entry before, Entry after)
     {
@@ -82,7 +93,7 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
         if (after.Since < before.Since)
             throw new Violation(key, $"since fell from {before.Since} to {after.Since}");
         foreach (var applied in before.Applied)
-            if (applied.Revision > after.Since && after.Find(applied.Id) != applied)
+            if (applied.Revision > after.Since && !Keeps(after, applied))
                 throw new Violation(key, $"{applied.Id} is forgotten, though above since {after.Since}");
     }
 

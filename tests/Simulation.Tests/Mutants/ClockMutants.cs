@@ -1,12 +1,18 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Watching;
+using OrleansKv.Simulation.Retries;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>Wrong readings of whose clock decides about expiry (rules R46 to R48).</summary>
+/// <summary>Wrong readings of whose clock decides about expiry, and of steps (R46 to R48, R148 to R152).</summary>
 internal static class ClockMutants
 {
+    public static Edit IgnoresTheNote =>
+        new(typeof(RetryLogCopy), "LookUp", "> change.LastSentBy.Milliseconds", "< 0");
+
     public static IEnumerable<Mutant> All =>
     [
         new("one clock decides what has expired", 100, new Edit(
@@ -50,5 +56,34 @@ internal static class ClockMutants
         {
             Theme = "clocks",
         },
+        new("steps: none is noticed among random retries", 100, new Edit(
+            typeof(ClockSteps), "Measure", "contradiction <= ClockCheck.Tolerance", "after > 0"))
+        {
+            Theme = "repeats-and-steps",
+        },
+        Wrong("the time of day measures a downtime", "AllNodesAreDownDuringAStep",
+            new(typeof(ClockSteps), "EarliestWithoutDowntime", "watched > milliseconds", "watched >= 0")),
+        Wrong("a restart forgets the last one", "ARestartKeepsAStep",
+            new(typeof(ClockSteps), "Restore", "Monotonic - saved?.SinceStep", "null")),
+        Wrong("every downtime counts as zero", "ARestartIsNoStep",
+            new(typeof(ClockSteps), "EarliestWithoutDowntime", "elapsed >= 0", "elapsed < 0")),
+        Wrong("a retry that waits keeps its date", "TheTimeStepsWhileARetryWaits",
+            new(typeof(Batch), "Decide", "Clock?.MayBeMisdated(change) is true", "Counter < 0")),
+        Wrong("an id is recorded before its note", "IdsAndClearsFollowTheirNotes", IgnoresTheNote),
+        Wrong("segments expire by the new time", "NotesOutliveAStepForward",
+            new(typeof(Expirer), "DueEntry", "at > _cluster.RetryLog.ExpiryTime", "at < 0")),
+        Wrong("times are lowered without a wait", "FutureIdsHeal",
+            new(typeof(ClockAgreement), "CorrectionOf", "return isSettled &&", "return")),
+        Wrong("a revision ages only from its successor", "AHistoryRecovers",
+            new(typeof(EntryHistory), "OldestReplacedAt", "next <= Current.Time", "next >= 0")),
+        Wrong("a watch of histories continues", "AWatchOfHistoriesResyncs",
+            new(typeof(WatchCursor), "SpansAStepBack", "_trail is not null", "_trail is { Position.From: < 0 }")),
+        Wrong("two clocks that disagree decide immediately", "AStartingNodeWaitsForTheThirdClock",
+            new(typeof(ClockWait), "WaitForClocksAsync", "!awaitsThird &&", "")),
+        Wrong("locks stay queued for the old time", "LeasesAndLocksEndAfterAStepBack",
+            new(typeof(Expirer), "Step", "|| stepsBack != _stepsBack", "")),
     ];
+
+    private static Mutant Wrong(string name, string scenario, Edit edit) =>
+        new($"steps: {name}", 1, edit) { Check = typeof(WrongTimeScenarios).FullName!, Theme = scenario };
 }

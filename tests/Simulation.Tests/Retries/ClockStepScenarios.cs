@@ -60,7 +60,7 @@ internal static class ClockStepScenarios
         Expect(true, Send(first with { Age = 500 }) is WriteResult.Committed, "the retry is applied");
         s.Pass(21_000);
         s.DropIds(1);
-        Expect(true, Send(first) is WriteResult.Unknown { IsForgotten: true }, "the first attempt is forgotten");
+        Expect(1, (Send(first) as WriteResult.Committed)?.Revision, "the revision of the first attempt");
 
         WriteResult Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
     }
@@ -83,20 +83,20 @@ internal static class ClockStepScenarios
         s.Succeed(s.B, Increment("lost"), age: 100);
     }
 
-    private static void SetClocks(this TransactionScript s, long error)
+    public static void SetClocks(this TransactionScript s, long error)
     {
         foreach (var node in s.World.Nodes) node.SetClock(error);
         s.Pass(250);
     }
 
     /// <summary>Changes both keys until they have dropped exactly their oldest ids, so many of them.</summary>
-    private static void DropIds(this TransactionScript s, int oldest)
+    public static void DropIds(this TransactionScript s, int oldest)
     {
         while (s.Chosen(Counter).Since < oldest) s.Transact(s.A, _ => Task.FromResult(new[] { 1, 1 }))();
     }
 
     /// <summary>Leaves the counter with a dropped id that no replica keeps, so only a dated retry is applied.</summary>
-    private static void DropIdsLongAgo(this TransactionScript s)
+    public static void DropIdsLongAgo(this TransactionScript s)
     {
         s.Succeed(s.A, Increment("old"));
         s.Pass(21_000);

@@ -34,10 +34,23 @@ internal sealed class RetryRun
     public static string? Check(int seed) => Check(seed, []);
 
     /// <param name="answers">Receives those of all attempts of each call.</param>
-    public static string? Check(int seed, List<List<string>> answers)
+    public static string? Check(int seed, List<List<string>> answers) =>
+        Play(PlanOf(seed), script => answers.AddRange(new RetryRun(script).Run()));
+
+    /// <summary>The run while most clocks step, both ways. Once they are right, retries must be served again.</summary>
+    public static string? CheckSteps(int seed) => Play(PlanOf(seed) with { ClockError = 0, StepEvery = 1000 }, script =>
+    {
+        new RetryRun(script).Run();
+        script.SetClocks(0);
+        script.AwaitHealing();
+        foreach (var call in new[] { Increment("late"), Transfer("late"), Push("late"), Take("late") })
+            script.Succeed(script.B, call, age: 1000);
+    });
+
+    private static ShellPlan PlanOf(int seed)
     {
         var dice = new Dice(seed);
-        var plan = RetryScenarios.Calm with
+        return RetryScenarios.Calm with
         {
             Seed = seed,
             HasGrains = seed % 2 == 0,
@@ -52,7 +65,6 @@ internal sealed class RetryRun
             PartitionEvery = dice.Pick(0, 3000),
             ClockError = dice.Pick(0, 7_200_000),
         };
-        return Play(plan, script => answers.AddRange(new RetryRun(script).Run()));
     }
 
     private IEnumerable<List<string>> Run()

@@ -17,6 +17,7 @@ internal sealed class ShellNemesis(ShellWorld world)
         Repeat(world.Plan.PauseEvery, Pause);
         Repeat(world.Plan.PartitionEvery, node => world.Partition(node.Id, 500));
         if (world.Plan.ClockError > 0) Repeat(300, TurnClock);
+        if (world.Plan.StepEvery > 0) world.Repeat(world.Plan.StepEvery, StepClocks);
         if (world.Plan.FullEvery > 0) world.Repeat(world.Plan.FullEvery, Fill);
     }
 
@@ -72,6 +73,19 @@ internal sealed class ShellNemesis(ShellWorld world)
         var time = world.Dice.Around(world.Plan.PauseFor);
         world.Note(null, $"{node.Id} pauses for {time}");
         node.Process?.Pause(time);
+    }
+
+    /// <summary>Sets the clocks within a moment of each other. Machines that are down may reboot meanwhile.</summary>
+    private void StepClocks()
+    {
+        const long Year = 365L * 24 * 3_600_000;
+        var error = world.Dice.Pick(0, 3000, 15_000, 60_000, 400_000, 3_600_000, Year) * world.Dice.Pick(1, -1);
+        var spared = world.Dice.Chance(0.3) ? world.Dice.Pick([.. world.Nodes]) : null;
+        foreach (var node in world.Nodes.Where(node => node != spared))
+        {
+            world.After(world.Dice.Between(0, 100), () => node.SetClock(error));
+            if (node.Process is null && world.Dice.Chance(0.5)) node.BootedAt = world.Now;
+        }
     }
 
     private void TurnClock(ShellNode node) =>

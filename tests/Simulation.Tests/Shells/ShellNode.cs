@@ -38,6 +38,11 @@ internal sealed class ShellNode
     /// <summary>How far its wall clock is ahead.</summary>
     public long ClockError { get; private set; }
 
+    /// <inheritdoc cref="SimulatedTime.BootedAt"/>
+    public long BootedAt { get; set; }
+
+    public SimulatedClockMemory ClockMemory { get; } = new();
+
     /// <summary>Its disk is the one the cluster knows, as far as there is a cluster.</summary>
     public bool IsVoter =>
         !Disk.WentBackward && (_world.Witness.Cluster is not { } cluster || cluster.Find(Id)?.DiskId == Disk.Id);
@@ -59,7 +64,10 @@ internal sealed class ShellNode
             var listed = _world.Addresses.Where(node => !Unlisted.Contains(node.Key)).ToDictionary();
             // The simulation itself asks for comparisons: see ShellVerifier.
             var options = new ReplicaOptions(Id, listed, _world.Plan.Timing) { VerifyBytes = 0 };
-            var time = new SimulatedTime(_world.Loop, process, () => ClockError);
+            var time = new SimulatedTime(_world.Loop, process, () => _world.Plan.Era + ClockError)
+            {
+                BootedAt = BootedAt,
+            };
             Host = new(
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
                 _world.Dice.Random.Next(), machine);

@@ -61,8 +61,14 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Longest error of the wrong clocks, which are fewer than half; they jump now and then.</summary>
     public long ClockError { get; init; }
 
-    /// <summary>Every clock is wrong. Nothing is then promised about expiry, or about the age of a repeat.</summary>
+    /// <summary>Every clock jumps by itself. Keys would expire at any time, so such a plan has none that do.</summary>
     public bool AllClocksAreWrong { get; init; }
+
+    /// <summary>About how often a majority of the clocks, or all, are set to one new time; 0: never.</summary>
+    public long StepEvery { get; init; }
+
+    /// <summary>Is added to every clock. Other runs begin in 1970, from where no clock can step far back.</summary>
+    public long Era => StepEvery > 0 || AllClocksAreWrong ? 1_800_000_000_000 : 0;
 
     /// <summary>Trouble does not wait until the cluster has formed.</summary>
     public bool TroubleAtOnce { get; init; }

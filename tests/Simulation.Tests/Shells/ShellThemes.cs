@@ -29,6 +29,9 @@ internal static class ShellThemes
             ["clocks"] = Clocks,
             ["repeats"] = Repeats,
             ["repeats-and-erasing"] = RepeatsAndErasing,
+            ["repeats-and-steps"] = plan => Repeats(plan) with { StepEvery = 2000, ClockError = 0, Expiring = 0 },
+            ["repeats-and-clocks"] = plan =>
+                Repeats(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000, Expiring = 0 },
             ["owners"] = Owners,
             ["owners-and-clocks"] = plan => Owners(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 },
             ["owners-and-clears"] = plan => Owners(plan) with { Clear = 0.04, Clients = 4 },

@@ -77,10 +77,10 @@ internal sealed class ShellWorld : SimulatedWorld
     public override long Now => Loop.Now;
 
     /// <summary>No clock that is right shows more, in Unix milliseconds.</summary>
-    public long LatestClock => Start + Loop.Now + ShellPlan.ClockSkew;
+    public long LatestClock => Start + Plan.Era + Loop.Now + ShellPlan.ClockSkew;
 
     /// <summary>No clock that is right shows less.</summary>
-    public long EarliestClock => Start + Loop.Now - ShellPlan.ClockSkew;
+    public long EarliestClock => Start + Plan.Era + Loop.Now - ShellPlan.ClockSkew;
 
     /// <summary>The keys that clients see.</summary>
     public IEnumerable<Key> ClientKeys => Keys.Where(key => !key.IsSystem);

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -11,6 +12,8 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 {
     /// <summary>The replica's writer; made when the host is.</summary>
     public SimulatedThread? Writer { get; private set; }
+
+    public IClockMemory ClockMemory => node.ClockMemory;
 
     public IWriterThread Thread(string name) => Writer = new(process);
 
@@ -48,6 +51,19 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
                 answered(asked, told.Reply);
             reply(answer);
         });
+    }
+}
+
+internal sealed class SimulatedClockMemory : IClockMemory
+{
+    private SavedReading? _saved;
+
+    public SavedReading? Load() => _saved;
+
+    public Task SaveAsync(SavedReading reading)
+    {
+        _saved = reading;
+        return Task.CompletedTask;
     }
 }
 
@@ -94,9 +110,12 @@ internal sealed class SimulatedTime(Loop loop, Process process, Func<long> clock
 {
     private const long Started = 1_000_000;
 
+    /// <summary>When the machine last booted, which resets its monotonic clock.</summary>
+    public long BootedAt { get; init; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (Started + loop.Now) * TimeSpan.TicksPerMillisecond;
+    public override long GetTimestamp() => (Started + loop.Now - BootedAt) * TimeSpan.TicksPerMillisecond;
 
     public override DateTimeOffset GetUtcNow() =>
         DateTimeOffset.FromUnixTimeMilliseconds(World.Start + loop.Now + clockError());

@@ -16,7 +16,11 @@ internal static class ClockWait
     {
         for (var waited = 0; ; waited += ClockPause)
         {
-            if (cluster.StoreTime.Median is { IsKnown: true, Latest: var now }) return now;
+            var median = cluster.StoreTime.Median;
+            // Of two clocks that disagree, the faster would decide. A third is worth a wait, but not a failed change.
+            var awaitsThird = median.IsKnown && cluster.Agreement.AwaitsAnotherClock(median)
+                && cluster.Clock.Until(deadline) > cluster.Timing.Operation / 3;
+            if (!awaitsThird && median is { IsKnown: true, Latest: var now }) return now;
             if (cluster.Clock.Until(deadline) <= ClockPause) return null;
             if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;
             await Task.Delay(TimeSpan.FromMilliseconds(ClockPause), cluster.Time);

@@ -19,10 +19,12 @@ public sealed record ClusterContext
         DroppedIds = droppedIds;
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);
-        Steps = new(StoreTime);
+        Steps = new(StoreTime, timing);
+        Agreement = new(StoreTime, Steps, timing);
         Refusals = new(Self, node, Replicas);
         Policies = new(Replicas, time);
         RetryLog = new(terms, Clock, StoreTime, Steps, Pauses, timing);
+        ProposerClock = new(RetryLog, Agreement);
     }
 
     public NodeId Self { get; }
@@ -67,6 +69,10 @@ public sealed record ClusterContext
     public RoundCounts Rounds { get; } = new();
 
     internal ClockSteps Steps { get; }
+
+    internal ClockAgreement Agreement { get; }
+
+    internal ProposerClock ProposerClock { get; }
 
     internal PolicyCopy Policies { get; }
 

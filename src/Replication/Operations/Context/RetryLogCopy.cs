@@ -33,7 +33,20 @@ internal sealed class RetryLogCopy(
 
     public bool LacksClear => Last.Version.Epoch < terms.Epoch;
 
-    public int Count => Last.CountAt(storeTime.Median.Earliest);
+    public int Count => Last.CountAt(ExpiryTime);
+
+    /// <summary>
+    /// The time by which notes and their segments expire. After a step, none does until all that were written before
+    /// it have had their five minutes (rule R150).
+    /// </summary>
+    public long ExpiryTime
+    {
+        get
+        {
+            var earliest = steps.EarliestWithoutDowntime(RetryNote.Window);
+            return steps.HasSteppedWithin(RetryNote.Window + AgeSlack) ? 0 : earliest;
+        }
+    }
 
     /// <summary>The retries that this node has refused for lack of room.</summary>
     public long Refused => Interlocked.Read(ref _refused);
@@ -73,8 +86,9 @@ internal sealed class RetryLogCopy(
 
     public void ForgetExpired()
     {
-        var now = storeTime.Median;
-        lock (_gate) _copy = _copy with { Log = Last.Trimmed(now.Earliest, now.Latest) };
+        var earliest = ExpiryTime;
+        var latest = storeTime.Median.Latest;
+        lock (_gate) _copy = _copy with { Log = Last.Trimmed(earliest, latest) };
     }
 
     /// <summary>
@@ -85,7 +99,7 @@ internal sealed class RetryLogCopy(
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
-        var now = storeTime.Median.Earliest;
+        var now = steps.EarliestWithoutDowntime(age);
         var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
         // After a step forward, the first attempt would be dated later than the time with which it was recorded (R148).
         var isUndatable = MayOutliveTombstone(age) || steps.HasSteppedWithin(age);
@@ -96,10 +110,14 @@ internal sealed class RetryLogCopy(
     /// <summary>The change as the log knows it: an attempt whose retry is noted is a retry itself (R105).</summary>
     public Change LookUp(RetryLog log, Change change)
     {
+        change = WithoutDoubtfulDate(change);
         var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
+        // Any other attempt is judged by the note's date or an earlier one, whatever the clocks do (rule R150).
+        if (noted.Milliseconds > change.LastSentBy.Milliseconds) change = change with { LastSentBy = noted };
         if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))
             noted = Change.SentLongAgo;
-        if (MayBeDatedBeforeAStep(own, noted)) noted = Change.SentLongAgo;
+        // After a step back, a note looks too young to have outlived the tombstone with its id.
+        if (own.IsNone && !noted.IsNone && steps.HasSteppedWithin(2 * RetryNote.Window)) noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
         return isEarlier
             ? change with { Log = log.Version, FirstSentAfter = noted, AbsentUpTo = 0 }
@@ -107,14 +125,23 @@ internal sealed class RetryLogCopy(
     }
 
     /// <summary>
-    /// Whether the time may have stepped since a retry was dated. After a step back, another attempt is recorded with
-    /// a time before that date, and would seem to be ruled out (rule R148). A date from a note is as old as the note.
+    /// Whether the date of a retry cannot be trusted (rule R148). After a step back, another attempt is recorded with a
+    /// time before that date, and would seem to be ruled out. The node that dated it may also have missed a step.
     /// </summary>
-    private bool MayBeDatedBeforeAStep(UnixTime own, UnixTime noted)
+    public bool MayBeMisdated(Change change)
     {
-        if (own.IsNone) return !noted.IsNone && steps.HasSteppedWithin(2 * RetryNote.Window);
-        return steps.HasSteppedWithin(timing.Operation + AgeSlack);
+        if (!change.IsRetry || change.FirstSentAfter == Change.SentLongAgo) return false;
+        var now = storeTime.Median;
+        var date = change.FirstSentAfter.Milliseconds;
+        return date > now.Latest || MayHaveStepped(Math.Max(now.Earliest - date - AgeSlack, timing.Operation));
     }
+
+    /// <summary>The change, as one that was sent long ago if it <see cref="MayBeMisdated"/>.</summary>
+    public Change WithoutDoubtfulDate(Change change) =>
+        MayBeMisdated(change) ? change with { FirstSentAfter = Change.SentLongAgo, AbsentUpTo = 0 } : change;
+
+    /// <summary>Whether the time stepped within so many milliseconds, here or at a node that saw it later.</summary>
+    public bool MayHaveStepped(long milliseconds) => steps.HasSteppedWithin(milliseconds + AgeSlack);
 
     /// <summary>
     /// Whether the tombstone with the id of a first attempt of this age may be erased before its retry is decided. The

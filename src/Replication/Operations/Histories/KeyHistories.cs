@@ -125,6 +125,7 @@ internal sealed class KeyHistories(
         return new(revisions.ConvertAll(kept => kept.ToKeyRevision()), history.Cut)
         {
             Bytes = history.Past.Bytes,
+            StoreTime = new UnixTime(now).Date,
             HasStoredPast = entry.HasPast,
             HasHiddenPast = entry.History?.Past.Count > history.Past.Count,
             Encoded = isListed && (history.Rule.Keeps || entry.IsTombstone) ? history.ToBackup() : default,

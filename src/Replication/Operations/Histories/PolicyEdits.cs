@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
@@ -33,8 +35,9 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here,
         var trimmed = 0L; // the version whose hidden revisions are gone; before the first there are none
         while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
         {
+            if (await cluster.WaitForClocksAsync(deadline) is not { } now) break;
             if (edit(table) is not { } edited) return doubt ?? TooMany;
-            var bytes = edited.ToBytes();
+            var bytes = WithoutFutureTimes(edited, now).ToBytes();
             if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
             if (table.Version != trimmed && abandoned.IsCancellationRequested) break;
             if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)
@@ -60,6 +63,13 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here,
         }
         return doubt ?? cluster.Refusals.Unanswered;
     }
+
+    /// <summary>A policy that a wrong clock has dated ahead has been in force since now at least.</summary>
+    private static PolicyTable WithoutFutureTimes(PolicyTable table, long now) =>
+        PolicyTable.Of(table.Policies.Select(policy =>
+            FutureTimes.IsAhead(policy.Since?.ToUnixTimeMilliseconds() ?? 0, now)
+                ? policy with { Since = new UnixTime(now).Date }
+                : policy));
 
     /// <summary>If the voters have changed meanwhile, a node that has left may still hold a lease.</summary>
     private bool IsUsedByAll(long version, long configuration) =>

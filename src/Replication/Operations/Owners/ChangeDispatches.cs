@@ -27,6 +27,8 @@ internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners,
     {
         // If this fails, as it may at a node without a vote, the proposer of the key tries too.
         if (change.IsRetry && !key.IsVital) await NoteAsync([change], deadline);
+        // A node that was cut off has heard the other clocks by now.
+        change = cluster.RetryLog.WithoutDoubtfulDate(change);
         var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
         while (true)
         {
@@ -101,6 +103,9 @@ internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners,
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
         if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
+        // A node that has not seen the step yet may have taken the mark for a wrong time, and lowered it (rule R151).
+        if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - doubt.SentAt))
+            fence = fence with { Mark = Change.SentLongAgo };
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
         var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);

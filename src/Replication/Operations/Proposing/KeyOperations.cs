@@ -13,6 +13,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
     {
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
+        cluster.Agreement.NoteStamp(change.Fence?.Mark.Milliseconds ?? 0, now);
         change = Stamped(change, now).ExpiringFrom(new(now));
         if (await cluster.WithPolicyAsync(key, change, deadline) is not { } covered) return cluster.Refusals.Unanswered;
         change = covered;
@@ -28,6 +29,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                     return cluster.RetryLog.Counted(
                         await FindAsync(key, change, deadline) ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
             }
+            change = cluster.RetryLog.WithoutDoubtfulDate(change);
             if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             var (result, chosen) = proposed;

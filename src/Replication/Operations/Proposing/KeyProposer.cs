@@ -44,6 +44,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         _proposer = new Proposer(key, cluster.Terms, cluster.Seeds, timing)
         {
             DroppedIds = own?.DroppedIds,
+            Clock = cluster.ProposerClock,
         };
         _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }

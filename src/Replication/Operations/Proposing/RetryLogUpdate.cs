@@ -23,28 +23,41 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         {
             // A full disk refuses these changes, so their notes would only use up its reserve.
             var retries = need.Changes.Where(change => change.IsDelete || cluster.Refusals.NoRoom is null).ToArray();
-            if (log.Version.Epoch >= need.Epoch && !retries.Any(log.Lacks)) return log;
+            if (HasRightClear(log) && !retries.Any(log.Lacks)) return log;
             if (cluster.Clock.IsPast(_deadline)) break;
             // From then on no retry is applied in an older epoch, so the next version has all of those (rule R106).
             if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(cluster, need.Epoch)) break;
             if (await cluster.WaitForClocksAsync(_deadline) is not { } latest) break;
-            var notes = log.NotesFor(retries, cluster.StoreTime.Median.Earliest, latest);
-            if (notes.Count == 0 && log.Version.Epoch >= need.Epoch) return log;
-            var result = await WriteAsync(log.Head, notes, latest);
+            var notes = log.NotesFor(retries, cluster.RetryLog.ExpiryTime, latest);
+            if (notes.Count == 0 && HasRightClear(log)) return log;
+            var result = await WriteAsync(log.Head, notes, ClearedBy(log, latest));
             if (result is not (WriteResult.Committed or WriteResult.ConditionFailed or WriteResult.TooLong
                 or WriteResult.Unknown)) break;
         }
         return null;
     }
 
+    /// <summary>Whether the log names the last clear, with a time that need not be lowered.</summary>
+    private bool HasRightClear(RetryLog log) =>
+        log.Version.Epoch >= need.Epoch && cluster.Agreement.CorrectionOf(log.Version.ClearedBy.Milliseconds) is null;
+
+    /// <summary>The time of the last clear for the next version of the log.</summary>
+    private long ClearedBy(RetryLog log, long latest)
+    {
+        var recorded = log.Version.ClearedBy.Milliseconds;
+        if (log.Version.Epoch >= need.Epoch) return cluster.Agreement.CorrectionOf(recorded) ?? recorded;
+        // A clear takes the ids of the noted retries. Even after a step back, it must not seem to precede them (R150).
+        return Math.Max(latest, Math.Max(recorded, log.LatestDate));
+    }
+
     /// <summary>
     /// Appends the notes, or begins a new head with them. If another node has just begun one, this node appends however
     /// long that is, so that no node loses every turn.
     /// </summary>
-    private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long latest)
+    private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long clearedBy)
     {
         var isLong = head.Count >= RetryLogPage.HeadNotes && head.Previous == (_previous ?? head.Previous);
-        var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= latest;
+        var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= clearedBy;
         _previous = head.Previous;
         if (head.IsSegmented && isCurrent && !isLong)
             return await ChangeAsync(
@@ -52,7 +65,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
                 new(cluster.Ids.Next(), RetryLogPage.Appendix(notes), Condition.Exists) { Kind = ChangeKind.Append });
         if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure)
             return failure;
-        return await ReplaceAsync(head, head.Successor(notes, need.Epoch, latest));
+        return await ReplaceAsync(head, head.Successor(notes, need.Epoch, clearedBy));
     }
 
     private Task<WriteResult> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
@@ -84,8 +97,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             if (segment.Entry?.Value is not { } value) break;
             pages.Push(RetryLogPage.Of(value, revision));
         }
-        var now = cluster.StoreTime.Median;
-        foreach (var page in pages) log = log.After(page, now.Earliest, now.Latest);
+        foreach (var page in pages) log = log.After(page, cluster.RetryLog.ExpiryTime, cluster.StoreTime.Median.Latest);
         cluster.RetryLog.Keep(log, began);
         return log;
     }

@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Json;
-using OrleansKv.TestKit.Processes;
 
-namespace OrleansKv.Providers.Tests.Embedded;
+namespace OrleansKv.TestKit.Processes;
 
 /// <summary>The three silos of samples/Bank as processes.</summary>
-internal sealed class BankCluster : IAsyncDisposable
+public sealed class BankCluster : IAsyncDisposable
 {
     public static readonly int[] All = [0, 1, 2];
 
@@ -19,23 +18,23 @@ internal sealed class BankCluster : IAsyncDisposable
 
     public string Interest { get; init; } = "01:00:00";
 
+    /// <summary>For each silo, the variables that are added to the environment of its next processes.</summary>
+    public IReadOnlyList<Dictionary<string, string>> Environments { get; } = [[], [], []];
+
     public string Logs => string.Join(
         '\n', _silos.SelectMany((silo, i) => silo?.Output.Concat(silo.Errors).Select(line => $"{i}: {line}") ?? []));
 
-    public NodeProcess Run(params string[] options) => new(
-        new("dotnet",
-        [
-            Repository.Sample("Bank", "OrleansKv.Bank.dll"), "--ports", $"{_ports}", "--data", _folder.Path,
-            "--interest", Interest, .. options,
-        ]),
-        start => Process.Start(start)!);
+    public NodeProcess Run(params string[] options) => Run([], options);
+
+    /// <summary>A client of the store's own HTTP API at a silo.</summary>
+    public NodeClient NewStoreClient(int silo) => new($"127.0.0.1:{_ports + 9 + silo}", Surroundings.Loopback);
 
     public async Task StartAsync(params int[] silos)
     {
         foreach (var silo in silos)
         {
             _silos[silo]?.Dispose();
-            _silos[silo] = Run("--silo", $"{silo}");
+            _silos[silo] = Run(Environments[silo], ["--silo", $"{silo}"]);
         }
         await ServeAsync(silos);
     }
@@ -83,6 +82,17 @@ internal sealed class BankCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
+    private NodeProcess Run(Dictionary<string, string> environment, string[] options)
+    {
+        var program = new ProcessStartInfo("dotnet",
+        [
+            Repository.Sample("Bank", "OrleansKv.Bank.dll"), "--ports", $"{_ports}", "--data", _folder.Path,
+            "--interest", Interest, .. options,
+        ]);
+        foreach (var (variable, value) in environment) program.Environment[variable] = value;
+        return new(program, start => Process.Start(start)!);
+    }
+
     private async Task<bool> IsUpAsync(int silo)
     {
         try
@@ -119,7 +129,7 @@ internal sealed class BankCluster : IAsyncDisposable
 }
 
 /// <summary>Deposits one cent after the other into one account, and checks the history of its balances.</summary>
-internal sealed class Depositor(BankCluster bank, int silo, string account)
+public sealed class Depositor(BankCluster bank, int silo, string account)
 {
     private readonly ConcurrentQueue<(long? Balance, long At)> _answers = [];
 

@@ -1,0 +1,31 @@
+namespace OrleansKv.Cli.Store;
+
+/// <summary>Recognizes the times that a wrong clock has left in a history (rule R152).</summary>
+internal static class HistoryTimes
+{
+    /// <param name="now">The time of the store.</param>
+    public static bool IsAhead(DateTimeOffset? time, DateTimeOffset now) =>
+        time > now.AddMilliseconds(Limits.ClockLeadMilliseconds);
+
+    /// <summary>
+    /// Checks the times that decide what a key held at some instant: from the newest revision down to the first that
+    /// seems to precede it.
+    /// </summary>
+    /// <returns>Why one of them cannot be trusted; null if all are possible.</returns>
+    public static string? WhyUnreliable(KeyHistory history, DateTimeOffset instant, DateTimeOffset now)
+    {
+        foreach (var (index, revision) in history.Revisions.Index())
+        {
+            if (revision.Time is not { } time) break;
+            if (IsAhead(time, now))
+                return $"Revision {revision.Revision} has a time in the future, {TimeArguments.Text(time)}.";
+            // Of two possible times in the wrong order, either may be the wrong one.
+            var earlier = history.Revisions.Skip(index + 1)
+                .FirstOrDefault(old => old.Time > time && !IsAhead(old.Time, now));
+            if (earlier is not null)
+                return $"Revision {revision.Revision} has an earlier time than revision {earlier.Revision}.";
+            if (time < instant) break;
+        }
+        return null;
+    }
+}

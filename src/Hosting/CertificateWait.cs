@@ -1,0 +1,52 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Hosting.Network;
+using OrleansKv.Hosting.Options;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
+
+namespace OrleansKv.Hosting;
+
+/// <summary>
+/// Delays the start of a node whose certificate seems to be invalid only because of the clock. A machine with a dead
+/// battery gets the time a moment after its boot, and a node that had exited by then would not be started again.
+/// </summary>
+internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvider time)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>A clock by which the node was down for longer than this is suspect.</summary>
+    private static readonly TimeSpan LongDowntime = TimeSpan.FromDays(1);
+
+    /// <summary>A clock by which the certificate expired longer ago than this is suspect.</summary>
+    private static readonly TimeSpan LongExpired = TimeSpan.FromDays(365);
+
+    private readonly LogThrottle _warnings = new(time);
+
+    /// <param name="read">Reads the options and the certificates. So a renewal ends the wait too.</param>
+    /// <exception cref="StartException">Something other than the clock is wrong.</exception>
+    public async Task<NodeOptions> ReadAsync(Func<NodeOptions> read, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return read();
+            }
+            catch (StartException e) when (e.GetBaseException() is CertificateDatesException dates && MayPass(dates))
+            {
+                if (_warnings.IsDue(nameof(CertificateWait)))
+                    Log.WaitingForClock(log, time.GetUtcNow(), dates.ValidFrom, dates.ValidUntil);
+            }
+            await Task.Delay(Pause, time, cancellation);
+        }
+    }
+
+    /// <summary>False if the certificate has most likely expired: waiting would then only hide that.</summary>
+    private bool MayPass(CertificateDatesException dates)
+    {
+        var now = time.GetUtcNow();
+        if (now < dates.ValidUntil || now - dates.ValidUntil > LongExpired) return true;
+        var lastRun = new ClockFile(dataFolder).Load()?.Time;
+        return now.ToUnixTimeMilliseconds() - lastRun > LongDowntime.TotalMilliseconds;
+    }
+}

@@ -1,0 +1,24 @@
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Operations;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>Saves a recent reading of the store's time for the next start of this node (rule R149).</summary>
+internal sealed class ClockSaver(ClusterContext cluster, IClockMemory memory)
+{
+    /// <summary>Milliseconds between two readings. After a reboot, retries count as up to that much older.</summary>
+    private const int Pause = 2000;
+
+    /// <summary>The pause until the time is known, which is short because the node then begins to serve.</summary>
+    private const int FirstPause = 500;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            var reading = cluster.Steps.ToSave();
+            if (reading is not null) await memory.SaveAsync(reading);
+            await cluster.Clock.PauseAsync(reading is null ? FirstPause : Pause, stop);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Clocks;
+
+/// <summary>
+/// Knows for how long the clocks have agreed or disagreed. That decides whether a change waits for another clock (rule
+/// R47), and whether a stored time that lies ahead may be lowered (rule R151). Thread-safe.
+/// </summary>
+internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, ReplicationTiming timing)
+{
+    /// <summary>Milliseconds in which a node that has just started meets all peers that are up.</summary>
+    private const long MeetingTime = 3000;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>When a clock was last seen ahead of the store's time; at first, the start of this process.</summary>
+    private long _aheadAt = time.Uptime;
+
+    /// <summary>Since when the known clocks disagree while another one is unknown; null if they do not.</summary>
+    private long? _disputedSince;
+
+    /// <summary>A recent reading of the latest time, by which nearly all stored times pass without a new one.</summary>
+    private long _recent;
+
+    /// <summary>Milliseconds after which no dispatch or retry relies on an earlier reading of the time.</summary>
+    public long HealingWait => Math.Max(timing.Grace, RetryNote.Window);
+
+    /// <summary>Called for every pong, and once a second.</summary>
+    public void Observe()
+    {
+        steps.Observe();
+        var median = time.Median;
+        if (!median.IsKnown) return;
+        Volatile.Write(ref _recent, median.Latest);
+        NoteDispute(median);
+        foreach (var voter in time.Voters)
+            if (voter.IsReachable && FutureTimes.IsAhead(voter.Clock?.Earliest ?? time.OwnUnixNow, median.Earliest))
+                Volatile.Write(ref _aheadAt, time.Uptime);
+    }
+
+    /// <summary>
+    /// Notes a time that a change is about to be recorded with. If it lies ahead, its sender may have seen a step that
+    /// this node has not, and relies on finding that time again (rule R68).
+    /// </summary>
+    public void NoteStamp(long stamp, long now)
+    {
+        if (FutureTimes.IsAhead(stamp, now)) Volatile.Write(ref _aheadAt, time.Uptime);
+    }
+
+    /// <summary>Whether this reading rests on clocks that disagree, and another one may soon settle it.</summary>
+    public bool AwaitsAnotherClock(ClockReading median) =>
+        IsDisputed(median) && time.Uptime - NoteDispute(median) < MeetingTime;
+
+    /// <inheritdoc cref="IProposerClock.CorrectionOf"/>
+    public long? CorrectionOf(long stored)
+    {
+        if (!FutureTimes.IsAhead(stored, Volatile.Read(ref _recent))) return null;
+        // The time is read first, so that the checks below see any step that it includes.
+        var now = time.Median.Latest;
+        Observe();
+        var isSettled = time.Uptime - Volatile.Read(ref _aheadAt) > HealingWait && !steps.HasSteppedWithin(HealingWait);
+        return isSettled && FutureTimes.IsAhead(stored, now) ? now : null;
+    }
+
+    private bool IsDisputed(ClockReading median) => median.Latest - median.Earliest > ClockCheck.Tolerance
+        && time.Voters.Any(voter => voter.Clock is { IsKnown: false });
+
+    /// <returns>When the dispute began; null if there is none.</returns>
+    private long? NoteDispute(ClockReading median)
+    {
+        lock (_gate) return _disputedSince = IsDisputed(median) ? _disputedSince ?? time.Uptime : null;
+    }
+}

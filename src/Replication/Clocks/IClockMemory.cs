@@ -1,0 +1,17 @@
+namespace OrleansKv.Replication.Clocks;
+
+/// <summary>Keeps a recent reading of the store's time for the next start of this node (rule R149).</summary>
+internal interface IClockMemory
+{
+    /// <returns>Null if none was saved, or it cannot be read.</returns>
+    SavedReading? Load();
+
+    /// <summary>Never fails: the node also works with an older reading, or with none.</summary>
+    Task SaveAsync(SavedReading reading);
+}
+
+/// <summary>What a process last knew of the store's time. All numbers are milliseconds.</summary>
+/// <param name="Time">The earliest time of the store.</param>
+/// <param name="Uptime">The monotonic clock of the machine at that time. It runs on until the machine reboots.</param>
+/// <param name="SinceStep">How long before that the time had last stepped; null: no step was seen.</param>
+internal sealed record SavedReading(long Time, long Uptime, long? SinceStep);
