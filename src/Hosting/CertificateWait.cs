@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
@@ -35,7 +34,7 @@ internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvid
             catch (StartException e) when (e.GetBaseException() is CertificateDatesException dates && MayPass(dates))
             {
                 if (_warnings.IsDue(nameof(CertificateWait)))
-                    Log.WaitingForClock(log, time.GetUtcNow(), dates.ValidFrom, dates.ValidUntil);
+                    Network.Log.WaitingForClock(log, time.GetUtcNow(), dates.ValidFrom, dates.ValidUntil);
             }
             await Task.Delay(Pause, time, cancellation);
         }

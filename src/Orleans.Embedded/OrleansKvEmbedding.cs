@@ -7,6 +7,7 @@ using OrleansKv.Client;
 using OrleansKv.Embedded;
 using OrleansKv.Providers;
 using OrleansKv.Providers.Notices;
+using OrleansKv.Replication.Clocks;
 
 namespace Orleans.Hosting;
 
@@ -54,7 +55,20 @@ public static class OrleansKvEmbedding
         services.TryAddKeyedSingleton<IHostedService>(ClientName, (s, _) => s.GetRequiredService<EmbeddedLifecycle>());
         services.TryAddSingleton(s => ActivatorUtilities.CreateInstance<StopFile>(
             s, () => s.GetRequiredService<EmbeddedNode>() is { HasReplica: true } node ? node.DataFolder : null));
+        TolerateWrongClocks(services);
         return silo.UseEmbeddedNode(useGrainDirectory);
+    }
+
+    /// <summary>
+    /// Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
+    /// clock is ahead would evict every silo that joins, for taking too long; such silos are probed anyway.
+    /// </summary>
+    private static void TolerateWrongClocks(IServiceCollection services)
+    {
+        services.TryAddKeyedSingleton<TimeProvider>(
+            TimeProviderNames.Membership,
+            (s, _) => new MonotonicTime(s.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.SystemTimers)));
+        services.Configure<ClusterMembershipOptions>(o => o.EvictWhenMaxJoinAttemptTimeExceeded = false);
     }
 
     /// <summary>

@@ -77,6 +77,7 @@ public class Diagnoses
             "of A expires on 2026-12-21", "'CN=Issuing' ends then, so replace the CA");
         Check(a => a with { CertificateExpires = Now.AddDays(20) }, "of A expires on 2026-12-21", "kv certs renew");
         Check(a => a with { StuckLock = "The key 'k' is locked" }, "The key 'k' is locked.", "cannot be changed", true);
+        Check(a => a with { TimeStep = new(-60, 5) }, "stepped 60 s back, 5 s ago", "expire that much late");
         Check(a => a with { Disk = new(5, 100, 0, 0, null) }, "The disk of A has 5 B left", "Free some space");
         Check(a => a with { Disk = new(50, 100, 1, 1.5, null) }, "the last minute took 1.5 s", "a faster one");
         Check(a => a with { Disk = new(50, 100, 12, 0.2, null) }, "and 12 took over 100 ms", "a faster one");

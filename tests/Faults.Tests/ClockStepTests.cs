@@ -95,7 +95,9 @@ public sealed class ClockStepTests(ITestOutputHelper output) : IAsyncLifetime
             {
                 await RestartAsync(node, () => ClockOfC.Jump(TimeSpan.FromMinutes(minutes)));
                 await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
-                Assert.Single(node.Process.Output, line => line.Contains("SILOSTART"));
+                // The only line about its silo is that it is up.
+                await LogsAsync(node, $"The silo of {node.Name}");
+                Assert.Single(node.Process.Output, line => line.Contains($"The silo of {node.Name}"));
             }
     }
 

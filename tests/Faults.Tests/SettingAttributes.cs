@@ -38,8 +38,7 @@ public sealed class ClockFactAttribute : TierFactAttribute
 /// <summary>A long test that sets the clocks of its processes.</summary>
 public sealed class LongClockFactAttribute : TierFactAttribute
 {
-    public LongClockFactAttribute() : base(3) =>
-        Skip = new ClockFactAttribute().Skip ?? new LongFactAttribute().Skip;
+    public LongClockFactAttribute() : base(3) => Skip = Effort.Skip ?? new ClockFactAttribute().Skip;
 }
 
 /// <summary>A long test on hosts in network namespaces.</summary>

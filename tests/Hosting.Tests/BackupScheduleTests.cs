@@ -60,6 +60,18 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_from_a_clock_that_was_ahead_is_named_and_replaces_no_other()
+    {
+        var node = Start(_node);
+        _time.AdjustTime(_time.Start.AddHours(20));
+        await TickAsync(node);
+        _time.AdjustTime(_time.Start);
+        await PassHoursAsync(3, node);
+        Assert.Equal([At(2), At(3), At(20)], Files);
+        Assert.Contains(_log.Lines, line => line.Contains($"{At(20)} is dated in the future"));
+    }
+
+    [Fact]
     public async Task Backups_of_a_cleared_store_do_not_push_out_the_last_one_with_keys()
     {
         await SetAsync("k");

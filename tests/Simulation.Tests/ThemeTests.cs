@@ -31,7 +31,7 @@ public sealed class ThemeTests
     /// <summary>Although its owner fails, and the key forgets its id (rules R60 and R68 to R70).</summary>
     [Theory, Trait("Part", "owners")]
     [InlineData("repeats", 10), InlineData("owners", 8)]
-    [InlineData("repeats-and-steps", 3), InlineData("repeats-and-clocks", 3)]
+    [InlineData("repeats-and-steps", 4)]
     [InlineData("owners-and-clocks", 3), InlineData("owners-and-clears", 3), InlineData("owners-and-erasing", 3)]
     public void A_change_that_is_repeated_is_applied_at_most_once(string theme, int seeds) =>
         Search.OfHosts().Run(theme, seeds, inLongRuns: 500);

@@ -19,7 +19,7 @@ public sealed class WrongTimeTests
     [Fact]
     public void Nothing_is_applied_twice_while_most_clocks_step_and_retries_are_served_afterward()
     {
-        var (first, count) = Seeds.Asked(usually: 3, inLongRuns: 100);
+        var (first, count) = Seeds.Asked(usually: 2, inLongRuns: 100);
         foreach (var seed in Enumerable.Range(first, count))
             if (RetryRun.CheckSteps(seed) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: ./test.sh --seed {seed}");

@@ -120,7 +120,8 @@ internal sealed class SiloLeases(
             .Where(silo => silo.Status != SiloStatus.Dead).Select(silo => silo.SiloAddress)
             .ToLookup(silo => silo.Endpoint.Equals(self.SiloAddress.Endpoint));
         // This process holds their port. Orleans would do the same later, but other starting silos wait for it.
-        await DeclareDeadAsync([.. silos[true].Where(self.SiloAddress.IsSuccessorOf)], cancellation);
+        // Generations come from clocks, so a higher one is no newer silo; Orleans would end this one in its favor.
+        await DeclareDeadAsync([.. silos[true].Where(silo => !silo.Equals(self.SiloAddress))], cancellation);
         var expired = await FindExpiredAsync([.. silos[false]], cancellation);
         var crashed = await Task.WhenAll(expired.Select(async silo =>
             await Ports.ProbeAsync(silo.Endpoint, cancellation) != PortState.Open

@@ -22,6 +22,16 @@ public sealed class MembershipTimeTests
     }
 
     [Fact]
+    public void The_time_does_not_follow_a_step_back()
+    {
+        var machine = new SetClock();
+        var time = new MembershipTime(machine);
+        var before = time.GetUtcNow();
+        machine.Offset = TimeSpan.FromHours(-1);
+        Assert.True(time.GetUtcNow() >= before);
+    }
+
+    [Fact]
     public void Nothing_fires_after_it_was_disposed()
     {
         Start(new(_clock), due: 100, period: 100).Dispose();

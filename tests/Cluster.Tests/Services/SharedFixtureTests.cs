@@ -47,6 +47,20 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
 
     [Theory]
     [InlineData(true), InlineData(false)]
+    public async Task A_revert_goes_by_the_time_of_the_store(bool isOverHttp)
+    {
+        using var http = new HttpClient { BaseAddress = _cluster.A.Url };
+        (await http.PutAsync($"_/history/policies?prefix={_key}&count=2", null)).EnsureSuccessStatusCode();
+        var store = ClientOf(isOverHttp);
+        await store.SetAsync(_key, "brief", new WriteOptions { TimeToLive = Hour });
+        await store.SetAsync(_key, "lasting");
+        await _cluster.AdvanceTimeAsync(2 * Hour);
+        var refusal = await Assert.ThrowsAsync<RequestRefusedException>(() => store.RevertAsync(_key));
+        Assert.Contains("expired at", refusal.Message);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
     public async Task A_lease_ages_with_its_cluster_and_with_no_other(bool isOverHttp)
     {
         var store = ClientOf(isOverHttp);

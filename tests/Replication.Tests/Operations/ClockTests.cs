@@ -55,6 +55,8 @@ public sealed class ClockTests : IDisposable
     public async Task A_time_to_live_counts_from_the_median_of_the_clocks(long? b, long? c, long from)
     {
         _bench.SetClocks(b, c);
+        _bench.Cluster.Agreement.Observe();
+        _bench.Pass(Minute); // an unknown clock is awaited only for a moment
         await ChangeAsync(Lasting("a", Minute));
         var found = Assert.IsType<ReadResult.Found>(await ReadAsync());
         Assert.Equal(_bench.Cluster.StoreTime.OwnUnixNow + from + Minute,

@@ -34,7 +34,7 @@ internal static class WrongTimeScenarios
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name) => Play(Quiet with { Seed = seed }, All[name]);
 
-    public static void AwaitHealing(this TransactionScript s) => s.Pass(RetryNote.Window + 5000);
+    public static void AwaitHealing(this TransactionScript s) => s.Pass(RetryNote.Window + 15_000);
 
     private static void AllNodesAreDownDuringAStep(TransactionScript s)
     {

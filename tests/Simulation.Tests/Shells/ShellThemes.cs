@@ -29,9 +29,7 @@ internal static class ShellThemes
             ["clocks"] = Clocks,
             ["repeats"] = Repeats,
             ["repeats-and-erasing"] = RepeatsAndErasing,
-            ["repeats-and-steps"] = plan => Repeats(plan) with { StepEvery = 2000, ClockError = 0, Expiring = 0 },
-            ["repeats-and-clocks"] = plan =>
-                Repeats(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000, Expiring = 0 },
+            ["repeats-and-steps"] = RepeatsAndSteps,
             ["owners"] = Owners,
             ["owners-and-clocks"] = plan => Owners(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 },
             ["owners-and-clears"] = plan => Owners(plan) with { Clear = 0.04, Clients = 4 },
@@ -294,6 +292,11 @@ internal static class ShellThemes
         GoesBackward = false,
         Timing = plan.Timing with { Grace = 60_000 },
     };
+
+    /// <summary>Retries while most clocks are set together, or while each one jumps by itself.</summary>
+    private static ShellPlan RepeatsAndSteps(ShellPlan plan) => plan.Seed % 2 == 1
+        ? Repeats(plan) with { StepEvery = 2000, ClockError = 0, Expiring = 0 }
+        : Repeats(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000, Expiring = 0 };
 
     /// <summary>
     /// Retries on both sides of the grace period, of keys that rest long enough to be erased. Only with a tiny
