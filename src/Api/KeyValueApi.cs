@@ -28,8 +28,11 @@ public static class KeyValueApi
         services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Options);
         services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Time);
         services.AddOptions<KestrelServerOptions>().Configure<LimitOptions>(ServerLimits.Apply);
-        services.AddOptions<SocketTransportOptions>().Configure(
-            sockets => sockets.MaxReadBufferSize = ServerLimits.UnreadBytes);
+        services.AddOptions<SocketTransportOptions>().Configure(sockets =>
+        {
+            sockets.MaxReadBufferSize = ServerLimits.UnreadBytes;
+            sockets.Backlog = ServerLimits.WaitingConnections;
+        });
         services.AddSingleton(hosts ?? new([], []));
         services.AddSingleton<Router>();
         services.AddSingleton<Routes>();
@@ -87,6 +90,11 @@ internal static class ServerLimits
     /// HTTP requires.
     /// </summary>
     public const int UnreadBytes = 256 * 1024;
+
+    /// <summary>
+    /// Connections that may wait to be accepted. The system drops further ones, and their clients lose seconds.
+    /// </summary>
+    public const int WaitingConnections = 4096;
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 

@@ -48,8 +48,14 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         if (!route.IsMonitoring) engine.Admission.CountServed();
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
-        var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context);
-        var caller = new Caller(grant.Value!, Rules) { Application = application, Reservation = room.Value };
+        var client = new ClientId(context.Connection.RemoteIpAddress, grant.Value!.Holder);
+        var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context, client);
+        var caller = new Caller(grant.Value!, Rules)
+        {
+            Application = application,
+            Address = client.Address,
+            Reservation = room.Value,
+        };
         // Any other method gets a 405 and changes nothing, such as the OPTIONS of a balancer's health check.
         if (route.Role == Role.Admin && MayChange(context.Request) && route.Takes(context.Request.Method))
             caller = Audited(caller, context, route);

@@ -9,10 +9,6 @@ namespace OrleansKv.Client;
 /// <summary>Makes single calls of a store grain, and reports for each whether it may have taken effect.</summary>
 internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways, TimeProvider time)
 {
-    /// <summary>A node answers a watch without events after two seconds, and without a majority after four.</summary>
-    private static readonly TimeSpan WatchHeartbeat = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(6);
-
     /// <summary>The time to leave a failed gateway. A change that has less does not risk one more of them.</summary>
     private static readonly TimeSpan Failover = TimeSpan.FromSeconds(2);
 
@@ -189,7 +185,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             page => page is { Gone: null, Events: null or [] } // a node that has a majority sends at least a token
                 ? new Attempt<WatchPage>.Busy(page.Unavailable ?? "", null) { Reply = page }
                 : new Attempt<WatchPage>.Answered(page, true),
-            WatchTimeout, cancellation, WatchHeartbeat).ConfigureAwait(false);
+            watch.Timeout, cancellation, watch.Hold).ConfigureAwait(false);
         return end switch
         {
             Attempt<WatchPage>.Answered(var page, _) => page,

@@ -32,8 +32,8 @@ internal sealed class GrainWatch(
         }
         while (true)
         {
-            var events = StoreWatch
-                .StepsAsync(store, prefix, _token, _snapshot, options.Values, options.History, cancellation)
+            var query = options.ToQuery(prefix) with { Token = _token, Snapshot = _snapshot };
+            var events = StoreWatch.StepsAsync(store, query, options.Values, cancellation)
                 .GetAsyncEnumerator(cancellation);
             await using (events.ConfigureAwait(false))
                 while (await NextAsync(events).ConfigureAwait(false) is { } found)

@@ -40,6 +40,7 @@ internal static class OptionChecks
         if (options.ResumeAfter is { } token && (token.Length == 0 || !Ascii(token)))
             throw new ArgumentException(
                 "ResumeAfter must be the Token of an event, or null.", nameof(options));
+        if (options.ToQuery("").Problem is { } problem) throw new ArgumentException(problem, nameof(options));
         return options;
     }
 

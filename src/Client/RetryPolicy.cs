@@ -61,6 +61,17 @@ public sealed class RetryPolicy
         TimeSpan.FromTicks(Math.Min(deadline.Ticks / 5, TimeSpan.TicksPerSecond));
 
     /// <summary>
+    /// Lengthens a Retry-After by up to half, so that clients that were refused together do not return together.
+    /// </summary>
+    /// <param name="left">The time until the deadline. The jitter takes at most half of what the pause leaves.</param>
+    internal static TimeSpan WithJitter(TimeSpan retryAfter, TimeSpan left, Random random)
+    {
+        if (retryAfter <= TimeSpan.Zero || retryAfter >= left) return retryAfter;
+        var spread = Math.Min(retryAfter.Ticks, (left - retryAfter).Ticks) / 2;
+        return retryAfter + TimeSpan.FromTicks((long)(spread * random.NextDouble()));
+    }
+
+    /// <summary>
     /// Exponential, with jitter over the upper half, so that clients that failed together do not retry together.
     /// </summary>
     internal TimeSpan Pause(int round, Random random)

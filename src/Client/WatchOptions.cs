@@ -18,6 +18,13 @@ public sealed record WatchOptions
     /// </summary>
     public bool History { get; init; }
 
+    /// <summary>
+    /// Whether to leave out a put that has the same value and content type as the key's last event, as after a touch.
+    /// In doubt, as after a reconnect, the put is delivered; nodes before 0.8 deliver all. Cannot be combined with
+    /// <see cref="History"/>.
+    /// </summary>
+    public bool SkipRenewals { get; init; }
+
     /// <summary>The token of the last event that an earlier watch of the same prefix received.</summary>
     public string? ResumeAfter { get; init; }
 
@@ -25,4 +32,7 @@ public sealed record WatchOptions
     /// Whether to emit <see cref="StoreEvent.Disconnected"/> and <see cref="StoreEvent.Reconnected"/>. Default false.
     /// </summary>
     public bool ReportConnection { get; init; }
+
+    internal WatchQuery ToQuery(string prefix) =>
+        new(prefix, ResumeAfter, Snapshot) { History = History, SkipRenewals = SkipRenewals };
 }

@@ -116,9 +116,14 @@ public static class Limits
     public const int PageBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Watches at one node by default: each may hold a value in memory while its client is slow to read.
+    /// Watches that a node of any version accepts by default. Nodes from 0.8 on accept ten times as many.
     /// </summary>
     public const int Watchers = 1000;
+
+    /// <summary>
+    /// Watches at one node by default: each may hold a value in memory while its client is slow to read.
+    /// </summary>
+    internal const int DefaultWatchers = 10 * Watchers;
 
     /// <summary>
     /// Highest revision floor that a clear may set: JSON readers that use doubles still see every revision exactly

@@ -12,6 +12,9 @@ public sealed class KeySampler(TimeProvider time, Random random)
     /// <summary>Any key is sampled once or twice by chance.</summary>
     private const int FewestSamples = 3;
 
+    /// <summary>So few samples are ranked again for each status: that costs less than a read.</summary>
+    private const int FewSamples = 64;
+
     private const int Shown = 10;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
@@ -55,7 +58,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
                    Applications.Plain(key.Key).Text, Applications.NameOf(key.Key),
                    Math.Round((key.Value - writes) * rate), Math.Round(writes * rate)),
         ];
-        if (recent.Length == Kept) _last = new(busiest, time.GetTimestamp());
+        if (recent.Length > FewSamples) _last = new(busiest, time.GetTimestamp());
         return busiest;
     }
 

@@ -107,7 +107,7 @@ public sealed class StoreEngine(
             cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
-        using var place = needsRoom ? await Admission.PlaceAsync(0) : null;
+        using var place = needsRoom ? await Admission.PlaceAsync(0, caller.Client) : null;
         if (needsRoom && place is null) return Overloaded;
         var stored = plan with
         {
@@ -139,8 +139,16 @@ public sealed class StoreEngine(
     {
         if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
         // One key takes what a read takes, so all workers of a queue may ask at the same time.
-        if (query.Limit > 1 && caller.Reservation?.TryList() == false) return Overloaded;
-        if (caller.Rules.WaitsForRoom && !await Admission.WaitForRoomAsync(Admission.TryList)) return Overloaded;
+        var needsSlot = query.Limit > 1;
+        if (needsSlot && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
+        // Without a reservation, the caller has its slot for this page only.
+        var ownsSlot = caller.Reservation is null && (needsSlot || caller.Rules.WaitsForRoom);
+        if (ownsSlot && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
+        {
+            if (caller.Rules.WaitsForRoom) return Overloaded;
+            // The doors inside Orleans throw a refusal as the caller's mistake, but retry a page that has failed.
+            return new ListResult([], null, Overloaded.Message);
+        }
         try
         {
             var page = await PageAsync(query);
@@ -153,7 +161,7 @@ public sealed class StoreEngine(
         }
         finally
         {
-            if (caller.Rules.WaitsForRoom) Admission.EndList();
+            if (ownsSlot) Admission.Listings.Leave();
         }
 
         async ValueTask<ListResult> PageAsync(ListQuery asked)
@@ -169,6 +177,7 @@ public sealed class StoreEngine(
         Caller caller, WatchQuery query, CancellationToken cancellation)
     {
         if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
+        if (query.Problem is { } problem) return new Refusal.Invalid(problem);
         if (caller.Application is null) return await watches.WatchAsync(query, cancellation);
         var opening = await watches.WatchAsync(new ApplicationRange(caller.Application).Stored(query), cancellation);
         return opening is WatchOpening.Opened(var events)
@@ -259,7 +268,7 @@ public sealed class StoreEngine(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
         var (bytes, arrived) = (change.Value?.Bytes.Length ?? 0, time.GetTimestamp());
-        using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes) : null;
+        using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes, caller.Client) : null;
         if (caller.Rules.WaitsForRoom && place is null) return Overloaded;
         var started = time.GetTimestamp();
         if (place is not null) change = change.After(time.GetElapsedTime(arrived, started));

@@ -70,11 +70,12 @@ public interface IStoreGrain : IGrainWithIntegerKey
     Task<KeyWrite> ClearEpochAsync(long epoch, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The next events of a watch, or an empty page after two seconds without any. <see cref="StoreWatch"/> turns the
-    /// pages into an endless stream.
+    /// The next events of a watch, or an empty page after <see cref="KeyWatch.Wait"/> without any.
+    /// <see cref="StoreWatch"/> turns the pages into an endless stream.
     /// </summary>
     [AlwaysInterleave]
     [Alias("Watch")]
+    [ResponseTimeout("00:00:30")]
     Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellationToken = default);
 
     /// <summary>One page of keys in byte order, each read linearizably.</summary>

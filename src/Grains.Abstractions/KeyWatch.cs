@@ -4,6 +4,9 @@ namespace OrleansKv.Grains;
 [GenerateSerializer, Immutable, Alias("OrleansKv.Watch")]
 public sealed class KeyWatch
 {
+    internal static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(20);
+
     /// <summary>The prefix of the keys to watch; empty: all.</summary>
     [Id(0)] public string Prefix { get; init; } = "";
 
@@ -19,9 +22,33 @@ public sealed class KeyWatch
     /// <summary>Whether to deliver every kept revision. Check <see cref="WatchPage.History"/> of each page.</summary>
     [Id(4)] public bool History { get; init; }
 
+    /// <summary>
+    /// Whether to leave out a put of the value that was delivered last for its key. Needs <see cref="Session"/>.
+    /// </summary>
+    [Id(5)] public bool SkipRenewals { get; init; }
+
+    /// <summary>The <see cref="WatchPage.Session"/> of the previous page; empty at first.</summary>
+    [Id(6)] public Guid Session { get; init; }
+
+    /// <summary>
+    /// How long the node may hold the call while nothing happens, from 2 to 20 seconds. Pass the
+    /// <see cref="WatchPage.NextWait"/> of the previous page.
+    /// </summary>
+    [Id(7)] public TimeSpan Wait { get; init; }
+
+    /// <summary>How long a node holds this call while nothing happens.</summary>
+    internal TimeSpan Hold => Bounded(Wait);
+
+    /// <summary>When the call counts as lost. A node without a majority answers two seconds late.</summary>
+    internal TimeSpan Timeout => Hold + (2 * ShortestWait);
+
     /// <summary>Converts the request for the node.</summary>
     /// <param name="heartbeat">Milliseconds of silence after which a new token is sent.</param>
-    public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat) { History = History };
+    public WatchQuery ToQuery(int heartbeat) =>
+        new(Prefix, Token, Snapshot, heartbeat) { History = History, SkipRenewals = SkipRenewals };
+
+    internal static TimeSpan Bounded(TimeSpan wait) =>
+        TimeSpan.FromTicks(Math.Clamp(wait.Ticks, ShortestWait.Ticks, LongestWait.Ticks));
 }
 
 /// <summary>The next events of a watch.</summary>
@@ -39,6 +66,12 @@ public sealed class WatchPage
 
     /// <summary>Whether the events are those of histories. Nodes before 0.6 ignore the request for them.</summary>
     [Id(3)] public bool History { get; init; }
+
+    /// <summary>Names what the node remembers of a watch that skips renewals; empty: nothing.</summary>
+    [Id(4)] public Guid Session { get; init; }
+
+    /// <summary>The wait for the next call. A node with many watches asks for fewer, longer calls.</summary>
+    [Id(5)] public TimeSpan NextWait { get; init; }
 }
 
 /// <summary>One event of a watch in the form sent between processes.</summary>

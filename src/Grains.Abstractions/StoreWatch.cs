@@ -9,6 +9,7 @@ public static class StoreWatch
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// Streams the changes of the keys with a prefix: the revisions of a key in order, every event at least once;
@@ -25,7 +26,7 @@ public static class StoreWatch
         bool withValues = true, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return StepsAsync(store, Key.CheckPrefix(prefix), token, snapshot, withValues, false, cancellationToken)
+        return StepsAsync(store, new(Key.CheckPrefix(prefix), token, snapshot), withValues, cancellationToken)
             .Where(step => step.Event is not null).Select(step => step.Event!);
     }
 
@@ -42,30 +43,36 @@ public static class StoreWatch
     /// <summary>For each call to the store: a step without an event that says if it failed, then its events.</summary>
     /// <exception cref="NotSupportedException">The node has ignored the request for histories.</exception>
     internal static async IAsyncEnumerable<(KeyEvent? Event, string? Failure)> StepsAsync(
-        IStoreGrain store, string prefix, string? token, bool snapshot, bool withValues, bool history,
+        IStoreGrain store, WatchQuery query, bool withValues,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var pause = FirstPause;
+        var token = query.Token;
+        WatchPage? page = null;
         while (true)
         {
             var ask = new KeyWatch
             {
-                Prefix = prefix,
+                Prefix = query.Prefix,
                 Token = token,
-                Snapshot = snapshot,
+                Snapshot = query.Snapshot,
                 WithValues = withValues,
-                History = history,
+                History = query.History,
+                SkipRenewals = query.SkipRenewals,
+                Session = page?.Session ?? Guid.Empty,
+                Wait = page?.NextWait ?? TimeSpan.Zero,
             };
-            var page = await TryAskAsync(store, ask, cancellationToken);
+            page = await TryAskAsync(store, ask, cancellationToken);
             if (page?.Gone is { } gone) throw new InvalidOperationException(gone);
-            if (history && page is { Events: [_, ..], History: false })
+            if (query.History && page is { Events: [_, ..], History: false })
                 throw new NotSupportedException(HistoryJson.Unsupported);
             // A node that has a majority sends at least a new token.
             yield return (null, page is { Events: [_, ..] } ? null : page?.Unavailable ?? "no silo could serve it");
             if (page is null or { Unavailable: not null })
             {
 #pragma warning disable RS0030 // an extension of a grain reference has no services to take a clock from
-                await Task.Delay(pause, cancellationToken);
+                // With jitter, so that watches that failed together do not return together.
+                await Task.Delay(pause * (0.5 + (Random.Shared.NextDouble() / 2)), cancellationToken);
 #pragma warning restore RS0030
                 pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
                 continue;
@@ -85,7 +92,10 @@ public static class StoreWatch
     {
         try
         {
-            return await store.WatchAsync(ask, cancellationToken).WaitAsync(cancellationToken);
+            // Orleans' own timeout allows for the longest wait. The margin lets a filter of the call give up first.
+#pragma warning disable RS0030 // an extension of a grain reference has no services to take a clock from
+            return await store.WatchAsync(ask, cancellationToken).WaitAsync(ask.Timeout + Margin, cancellationToken);
+#pragma warning restore RS0030
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellationToken.IsCancellationRequested)
         {

@@ -39,6 +39,8 @@ public static class GrainsHosting
         silo.Services.PostConfigure<GrainTypeOptions>(o => o.Classes.RemoveWhere(
             grain => grain.Assembly != typeof(KeyGrain).Assembly && grain.Assembly != typeof(Silo).Assembly));
         silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MaxForwards);
+        // Orleans would send a diagnosis to each client whose watch the node holds on purpose.
+        silo.Configure<SiloMessagingOptions>(o => o.RequestProcessingWarningTime += KeyWatch.LongestWait);
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = CachedLocations);
         silo.Services.AddKeyedSingleton<TimeProvider>(
             TimeProviderNames.ActivationManagement,
@@ -51,6 +53,8 @@ public static class GrainsHosting
                 services.GetRequiredService<IClusterMembershipService>(), host.Cluster.Self,
                 services.GetRequiredService<ILocalSiloDetails>(), store));
         silo.Services.AddSingleton<WatchPages>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            services => services.GetRequiredService<WatchPages>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GrainCalls>();
         silo.Services.AddSingleton<IGrainDirectoryCache, GrainLocations>();
         silo.AddGrainDirectory(ComputedDirectory.Name, (_, _) => new ComputedDirectory());

@@ -1,68 +1,109 @@
+using Orleans.Runtime;
 using OrleansKv.Engine;
 using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Serves a watch page by page. No state is kept between two pages: everything is in the token, so a client may
-/// request the next page from any node, and a client that stops leaves nothing behind.
+/// Serves a watch page by page. Its position is in the token, so a client may request the next page from any node.
+/// Nothing is kept between two pages, except in <see cref="WatchSessions"/>.
 /// </summary>
-internal sealed class WatchPages(StoreEngine engine)
+internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private const int MaxEvents = 128;
     private const int MaxBytes = 1024 * 1024;
 
-    /// <summary>Milliseconds after which an empty page is returned, with a new token.</summary>
-    private const int Heartbeat = 2000;
+    /// <summary>Each waiting call lengthens the next wait by this, so idle watches make 500 calls a second.</summary>
+    private static readonly TimeSpan WaitPerCall = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>The limit without a majority, when there is no token; well within the timeout of a call.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(4);
+    private readonly WatchSessions _sessions = new(engine.Time);
+    private readonly CancellationTokenSource _stopping = new();
+    private int _calls;
 
+    /// <summary>Leaves the grain's scheduler, where the calls of other clients would wait behind the watches.</summary>
     /// <exception cref="OperationCanceledException">The client no longer waits for the page.</exception>
-    public async Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken)
+    public Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken) =>
+        Task.Run(() => OpenAndServeAsync(ask, cancellationToken), cancellationToken);
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<WatchPages>(
+        ServiceLifecycleStage.Active, _ => Task.CompletedTask, _ => _stopping.CancelAsync());
+
+    public void Dispose() => _stopping.Dispose();
+
+    /// <summary>A session outlives its first call, so its heartbeats must suit the shortest of the waits.</summary>
+    private static TimeSpan HeartbeatOf(KeyWatch ask) => ask.SkipRenewals ? KeyWatch.ShortestWait : ask.Hold;
+
+    private async Task<WatchPage> OpenAndServeAsync(KeyWatch ask, CancellationToken cancellationToken)
     {
-        var opening = await engine.WatchAsync(ClientCalls.Client, ask.ToQuery(Heartbeat), cancellationToken);
+        var query = ask.ToQuery((int)HeartbeatOf(ask).TotalMilliseconds);
+        if (await _sessions.TakeAsync(ask.Session, query) is { } kept)
+            return await ServeAsync(kept, ask, cancellationToken);
+        var opening = await engine.WatchAsync(ClientCalls.Client, query, cancellationToken);
         return opening.OrThrow("prefix") switch
         {
-            WatchOpening.Opened opened => await ReadAsync(opened.Events, ask, cancellationToken),
+            WatchOpening.Opened opened => await ServeAsync(new(query, opened.Events), ask, cancellationToken),
             WatchOpening.Gone gone => new() { Gone = gone.Reason },
             WatchOpening.Unavailable not => new() { Unavailable = not.Reason },
             _ => throw new InvalidOperationException($"{opening.Value.GetType().Name} cannot be sent."),
         };
     }
 
-    private async Task<WatchPage> ReadAsync(
-        IAsyncEnumerable<WatchEvent> events, KeyWatch ask, CancellationToken cancellationToken)
+    private async Task<WatchPage> ServeAsync(PagedWatch watch, KeyWatch ask, CancellationToken cancellationToken)
     {
-        var (page, bytes) = (new List<KeyEvent>(), 0);
-        using var patience = new CancellationTokenSource(MaxWait, engine.Time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, patience.Token);
-        var all = events.GetAsyncEnumerator(limit.Token);
-        var next = Task.FromResult(true);
+        var calls = Interlocked.Increment(ref _calls);
+        var session = Guid.Empty;
+        try
+        {
+            if (await ReadAsync(watch, ask, cancellationToken) is not { } events)
+                return new() { Unavailable = "It ended the watch." };
+            if (ask.SkipRenewals && events.Count > 0) session = _sessions.Keep(watch);
+            return new()
+            {
+                Events = [.. events],
+                History = ask.History,
+                Session = session,
+                NextWait = KeyWatch.Bounded(WaitPerCall * Math.Max(calls, Volatile.Read(ref _calls))),
+            };
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _calls);
+            if (session == Guid.Empty) await watch.DisposeAsync();
+        }
+    }
+
+    /// <returns>Null if the node has ended the watch; no events if not even a heartbeat came in time.</returns>
+    private async Task<List<KeyEvent>?> ReadAsync(PagedWatch watch, KeyWatch ask, CancellationToken cancellationToken)
+    {
+        var page = new List<KeyEvent>();
+        var bytes = 0;
+        var began = engine.Time.GetTimestamp();
+        // A silo that stops waits for its calls, so the long ones end early.
+        var stopping = ask.Hold > KeyWatch.ShortestWait ? _stopping.Token : CancellationToken.None;
+        using var patience = new CancellationTokenSource(ask.Hold + KeyWatch.ShortestWait, engine.Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, patience.Token, stopping);
         try
         {
             while (page.Count < MaxEvents && bytes < MaxBytes)
             {
-                next = all.MoveNextAsync().AsTask();
+                var next = watch.WaitAsync();
                 // A snapshot makes progress only from one of its own pages to the next.
                 if (page.Count > 0 && !next.IsCompleted && !WatchHub.IsInSnapshot(page[^1].Token)) break;
-                if (!await next) return page.Count > 0 ? Page() : new() { Unavailable = "It ended the watch." };
-                page.Add(KeyEvent.From(all.Current, ask.WithValues));
+                if (!await next.WaitAsync(limit.Token)) return page.Count > 0 ? page : null;
+                var taken = watch.Take();
+                var isIdle = taken.Kind == WatchKind.Idle;
+                if (isIdle && engine.Time.GetElapsedTime(began) + HeartbeatOf(ask) < ask.Hold) continue;
+                page.Add(KeyEvent.From(taken, ask.WithValues));
                 bytes += page[^1].Value?.Length ?? 0;
+                // Nothing follows these soon, and canceling a wait for more would cost several exceptions.
+                if (isIdle || taken.Kind == WatchKind.Ready) break;
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             // The client retries with the token that it has.
+            if (page.Count == 0 && stopping.IsCancellationRequested) return null;
         }
-        finally
-        {
-            await limit.CancelAsync();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await all.DisposeAsync();
-        }
-        return Page();
-
-        WatchPage Page() => new() { Events = [.. page], History = ask.History };
+        return page;
     }
 }

@@ -17,6 +17,9 @@ namespace OrleansKv.Hosting;
 /// <summary>The server for the clients of a node: its port, its limits, TLS, and the API over the engine.</summary>
 internal sealed class NodeHttp : IAsyncDisposable
 {
+    /// <summary>Connections that watches must leave to other requests; of fewer than twice as many, half.</summary>
+    private const int ConnectionsForCalls = 2048;
+
     /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
@@ -36,10 +39,14 @@ internal sealed class NodeHttp : IAsyncDisposable
     {
         (_options, _time, _connections) = (options, engine.Time, new(engine.Time));
         var (limits, clients) = (engine.Options, OpenFiles.Current.Clients);
-        if (clients < limits.MaxConnections)
+        var watchers = WatchersWithin(clients);
+        // The default is generous. While all watches fit, falling short of it only closes idle connections sooner.
+        var isEnough = limits.MaxConnections == LimitOptions.DefaultConnections
+            && watchers >= Math.Max(limits.MaxWatchers, Limits.DefaultWatchers);
+        if (clients < limits.MaxConnections && !isEnough)
             Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
         _open = ConnectionLimit.Within(limits.MaxConnections, clients);
-        replica.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, clients / 2);
+        replica.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, watchers);
         Builder.Services.AddSingleton(logs).AddSingleton<IHostLifetime, NullLifetime>();
         Builder.Services.AddSingleton(engine).AddKeyValueApi(hosts);
         if (options.Certificates is not null) Builder.Services.AddSingleton(options.Certificates);
@@ -99,4 +106,6 @@ internal sealed class NodeHttp : IAsyncDisposable
         await StopAsync();
         if (_app is not null) await _app.DisposeAsync();
     }
+
+    private static int WatchersWithin(int connections) => connections - Math.Min(connections / 2, ConnectionsForCalls);
 }

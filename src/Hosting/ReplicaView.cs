@@ -13,7 +13,11 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
     /// <summary>The timeout of a request to change the voters: shorter than clients wait for an answer.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>How long a reading of the process' memory is reused. Taking one costs more than a get.</summary>
+    private static readonly TimeSpan MemoryAge = TimeSpan.FromMilliseconds(250);
+
     private readonly long _start = engine.Time.GetTimestamp();
+    private volatile MemoryReading? _memory;
 
     public bool IsReady => host.IsReady;
 
@@ -21,7 +25,7 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
     {
         Backup = backups.Status,
         Process = new(
-            Environment.ProcessId, engine.Time.GetElapsedTime(_start).TotalSeconds, Environment.WorkingSet,
+            Environment.ProcessId, engine.Time.GetElapsedTime(_start).TotalSeconds, MemoryBytes(),
             engine.Admission.Served, OwnedShare: null,
             host.Proposers.Grains is null ? null : host.Proposers.Cache.Grains),
     };
@@ -44,4 +48,14 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
     protected virtual void BeforeChange()
     {
     }
+
+    private long MemoryBytes()
+    {
+        var reading = _memory;
+        if (reading is null || engine.Time.GetElapsedTime(reading.At) >= MemoryAge)
+            _memory = reading = new(Environment.WorkingSet, engine.Time.GetTimestamp());
+        return reading.Bytes;
+    }
+
+    private sealed record MemoryReading(long Bytes, long At);
 }

@@ -213,7 +213,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     {
         var delivered = options.History ? new DeliveredRevisions() : null;
         var connection = new WatchConnection(options);
-        for (var query = new WatchQuery(prefix, options.ResumeAfter, options.Snapshot) { History = options.History }; ;)
+        var query = options.ToQuery(prefix);
+        while (true)
         {
             switch ((await node.Engine.WatchAsync(_caller, query, cancellationToken).ConfigureAwait(false)).OrThrow())
             {

@@ -37,7 +37,7 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
 /// While any runs, the connection counts as one request of the node.
 /// </summary>
 /// <param name="activity">See <see cref="RedisHosting.Activity"/>.</param>
-internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : IPushes
+internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bool> activity) : IPushes
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, ReplySlot> _lastOfKey = [];
@@ -89,7 +89,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
         lock (_gate)
         {
             if (!node.Admission.TryTake(bytes)) return false;
-            if (_running == 0 && !node.Admission.TryRequest())
+            if (_running == 0 && !node.Admission.TryRequest(client))
             {
                 node.Admission.Return(bytes);
                 return false;
@@ -240,7 +240,7 @@ internal sealed class CommandPipeline(RedisNode node, Action<bool> activity) : I
             _window = reply.Size > EngineLimits.SentAtATime
                 ? RedisLimits.LargeWindow
                 : Math.Min(_window + 1, RedisLimits.Window);
-            if (--_running == 0) node.Admission.Leave(0);
+            if (--_running == 0) node.Admission.EndRequest(client);
             WakeWaiters();
         }
         slot.SetResult();

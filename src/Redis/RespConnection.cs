@@ -31,7 +31,8 @@ internal sealed class RespConnection : IDisposable
         _end = CancellationTokenSource.CreateLinkedTokenSource(
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
         _parser = new(Limits.ValueBytes, node.Limits.MaxBatchBytes);
-        _pipeline = new(node, node.Hosting.Activity(connection));
+        var client = new ClientId(RedisSession.AddressOf(connection), Holder: null);
+        _pipeline = new(node, client, node.Hosting.Activity(connection));
         _session = new(connection, node, _pipeline, Close, _pipeline.IdleMark);
     }
 

@@ -55,6 +55,10 @@ public static class NodeMetrics
             "{request}", "Requests that the peer has not answered yet.");
         meter.CreateObservableUpDownCounter(
             "orleanskv.watchers", () => watches.Count, "{watcher}", "Open watches.");
+        meter.CreateObservableCounter(
+            "orleanskv.watch.wakes", () => watches.Wakes, "{wake}", "Times that a watch was woken.");
+        meter.CreateObservableCounter(
+            "orleanskv.watch.pages", () => watches.PagesRead, "{page}", "Pages of older changes read for watches.");
         meter.CreateObservableUpDownCounter(
             "orleanskv.snapshots", () => replica.Snapshots.Count, "{snapshot}", "Snapshots that are kept for backups.");
     }

@@ -156,7 +156,7 @@ internal sealed class ReplicaHealth(
 
     private NodeStatus Self() => new(
         options.Node.ToString(), "self", voters.HasVote, voters.Nodes[options.Node].Http, 0, true,
-        disk.Keys, disk.DiskBytes, 0, disk.Room != DiskRoom.Ample);
+        disk.Keys, background.DiskBytes, 0, disk.Room != DiskRoom.Ample);
 
     private NodeStatus Peer(NodeId node)
     {

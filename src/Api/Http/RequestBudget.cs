@@ -9,14 +9,14 @@ namespace OrleansKv.Api.Http;
 internal static class RequestBudget
 {
     /// <returns>A reservation, to be disposed when the request ends, or why the request must be retried.</returns>
-    public static Parsed<Reservation> Enter(this Admission admission, HttpContext context)
+    public static Parsed<Reservation> Enter(this Admission admission, HttpContext context, ClientId client)
     {
-        if (!admission.IsWithinRate(context.Connection.RemoteIpAddress)) return Problems.TooManyRequests();
+        if (!admission.IsWithinRate(client.Address)) return Problems.TooManyRequests();
         // Of a body whose length is not said, only one byte is known.
         long? changeBytes = context.Request.Method is "PUT" or "POST" or "DELETE"
             ? context.Request.ContentLength ?? (HasBody(context) ? 1 : 0)
             : null;
-        if (admission.TryEnter(changeBytes) is not { } reservation) return Problems.Overloaded();
+        if (admission.TryEnter(changeBytes, client) is not { } reservation) return Problems.Overloaded();
         context.Features.Set(reservation);
         return reservation;
     }

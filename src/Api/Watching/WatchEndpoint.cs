@@ -123,13 +123,19 @@ internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
         if (snapshot.Problem is { } noSnapshot) return noSnapshot;
         var history = query.Flag("history");
         if (history.Problem is { } noHistory) return noHistory;
+        var skipRenewals = query.Flag("skipRenewals");
+        if (skipRenewals.Problem is { } noSkipRenewals) return noSkipRenewals;
         var token = query.Find("lastEventId");
         if (token.Problem is { } noToken) return noToken;
         // A browser that reconnects sends the header, and the original address: the header is newer.
         var header = request.Headers[LastEventId].ToString();
         var last = header.Length > 0 ? header : token.Value;
         if (last?.Length == 0) last = null;
-        return new WatchRequest(
-            new(prefix.Value ?? "", last, snapshot.Value) { History = history.Value }, values.Value);
+        var watch = new WatchQuery(prefix.Value ?? "", last, snapshot.Value)
+        {
+            History = history.Value,
+            SkipRenewals = skipRenewals.Value,
+        };
+        return new WatchRequest(watch, values.Value);
     }
 }

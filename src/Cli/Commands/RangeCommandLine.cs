@@ -149,14 +149,19 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
         {
             Description = "Show every revision that the keys keep, and report the others as gaps.",
         };
+        var skipRenewals = new Option<bool>("--skip-renewals")
+        {
+            Description = "Omit a change that leaves the value as it was shown, such as a touch.",
+        };
         const string does = "Show changes as they happen, until Ctrl-C.";
         return words.Make(
-            new("watch", does) { prefix, keysOnly, snapshot, history, count },
+            new("watch", does) { prefix, keysOnly, snapshot, history, skipRenewals, count },
             (parsed, _) => Task.FromResult<StoreCommand>(new StoreCommand.Watch(
                 Prefix.Of(parsed.GetValue(prefix) ?? ""), !parsed.GetValue(keysOnly), parsed.GetValue(snapshot),
                 parsed.GetValue(count))
             {
                 WithHistory = parsed.GetValue(history),
+                SkipRenewals = parsed.GetValue(skipRenewals),
             }));
     }
 }

@@ -68,6 +68,9 @@ internal abstract record StoreCommand
     {
         /// <summary>Show every kept revision, and the gaps.</summary>
         public bool WithHistory { get; init; }
+
+        /// <inheritdoc cref="WatchQuery.SkipRenewals"/>
+        public bool SkipRenewals { get; init; }
     }
 
     public sealed record History(string Key) : StoreCommand;

@@ -29,6 +29,14 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
     public async Task RunAsync(
         StoreCommand.Watch command, ServerChoice servers, CancellationToken cancellation)
     {
+        var options = new WatchOptions
+        {
+            Values = command.Values,
+            Snapshot = command.Snapshot,
+            History = command.WithHistory,
+            SkipRenewals = command.SkipRenewals,
+        };
+        if (options.ToQuery(command.Prefix).Problem is { } conflict) throw CliException.Usage(conflict);
         if (Prefix.Advice(command.Prefix) is not null)
             _printer.Note(
                 $"keys that begin with '{Print.Visible(command.Prefix)}': only a * at the end is a pattern");
@@ -37,8 +45,7 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
         var next = servers.Servers[0];
         var loop = new WatchLoop(
             attempts, Timing, terminal.Time, terminal.Random, () => next, left => next = After(left, servers),
-            command.Prefix,
-            new() { Values = command.Values, Snapshot = command.Snapshot, History = command.WithHistory });
+            command.Prefix, options);
         await foreach (var step in loop.RunAsync(cancellation))
         {
             if (step is WatchStep.Opened && client.More is { } more) await more.AnsweredAsync();

@@ -10,7 +10,7 @@ internal sealed class KeySignal : IDisposable
     private volatile TaskCompletionSource _raised = new();
     private int _news;
 
-    /// <param name="matters">Whether a put is worth a look; null: none is.</param>
+    /// <param name="matters">Whether a put is worth a look; null: each is only a sign of life.</param>
     public KeySignal(IKeyValueClient client, string key, Func<StoreEvent.Put, bool>? matters = null)
     {
         Key = key;
@@ -26,6 +26,9 @@ internal sealed class KeySignal : IDisposable
         Changed = 1,
         Removed = 2,
         Cleared = 4,
+
+        /// <summary>The key was written again, so it still existed, and the watch works.</summary>
+        Renewed = 8,
     }
 
     public string Key { get; }
@@ -61,7 +64,9 @@ internal sealed class KeySignal : IDisposable
             {
                 var news = e switch
                 {
-                    StoreEvent.Put put => put.Key == Key && matters?.Invoke(put) == true ? News.Changed : News.None,
+                    StoreEvent.Put put when put.Key != Key => News.None,
+                    StoreEvent.Put when matters is null => News.Renewed,
+                    StoreEvent.Put put => matters(put) ? News.Changed : News.None,
                     StoreEvent.Deleted deleted => deleted.Key == Key ? News.Removed : News.None,
                     StoreEvent.Expired expired => expired.Key == Key ? News.Removed : News.None,
                     StoreEvent.Cleared => News.Cleared,

@@ -10,6 +10,12 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     /// <summary>A waiter that crashed blocks those behind it for no longer than this.</summary>
     private static readonly TimeSpan LongestPlace = TimeSpan.FromSeconds(10);
 
+    /// <summary>What is left of a place at its renewal: enough for a node that hangs, and for the clocks.</summary>
+    private static readonly TimeSpan RenewalMargin = TimeSpan.FromSeconds(4);
+
+    /// <summary>How late the renewal of the place ahead may be before the waiter distrusts its watch.</summary>
+    private static readonly TimeSpan EventDelay = TimeSpan.FromSeconds(1);
+
     /// <summary>Only the revision of the ticket key matters, and that outlives the key.</summary>
     private static readonly TimeSpan TicketLife = TimeSpan.FromSeconds(1);
 
@@ -33,7 +39,17 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     private KeySignal? _signal;
     private KeySignal.News _news;
 
-    private TimeSpan UntilRenewal => _placedAt is { } at ? (_placeLife / 3) - _time.GetElapsedTime(at) : TimeSpan.Zero;
+    /// <summary>When a request or an event last showed the place ahead.</summary>
+    private long _aheadSeenAt;
+
+    /// <summary>
+    /// The first waiter renews often, because it tries the lock each time. The others may be thousands, and renew late.
+    /// </summary>
+    private TimeSpan RenewalPeriod => _ahead == keys.Holder
+        ? _placeLife / 3
+        : TimeSpan.FromTicks(Math.Max(_placeLife.Ticks / 3, (_placeLife - RenewalMargin).Ticks));
+
+    private TimeSpan UntilRenewal => _placedAt is { } at ? RenewalPeriod - _time.GetElapsedTime(at) : TimeSpan.Zero;
 
     /// <returns>Null if the time ran out.</returns>
     public async Task<LockLease?> AcquireAsync(TimeSpan wait, CancellationToken cancellation)
@@ -104,8 +120,12 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     {
         if (UntilRenewal <= TimeSpan.Zero || _news == KeySignal.News.None || _news.HasFlag(KeySignal.News.Cleared))
             await KeepPlaceAsync(stop).ConfigureAwait(false);
-        if (_ahead is null || (_ahead != keys.Holder && await HasLeftAsync(_ahead, stop).ConfigureAwait(false)))
-            _ahead = await FindAheadAsync(stop).ConfigureAwait(false);
+        if (_ahead is null || _news != KeySignal.News.None)
+        {
+            if (_ahead is null || (_ahead != keys.Holder && await HasLeftAsync(_ahead, stop).ConfigureAwait(false)))
+                _ahead = await FindAheadAsync(stop).ConfigureAwait(false);
+            _aheadSeenAt = _time.GetTimestamp();
+        }
         stop.ThrowIfCancellationRequested();
         if (_ahead == keys.Holder && await WriteAsync(_claim.TryAcquireAsync(), stop).ConfigureAwait(false))
             return true;
@@ -114,8 +134,27 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
             _signal?.Dispose();
             _signal = new(client, _ahead);
         }
-        _news = await _signal.WaitAsync(UntilRenewal, _time, stop).ConfigureAwait(false);
+        _news = await NextNewsAsync(_signal, stop).ConfigureAwait(false);
         return false;
+    }
+
+    /// <summary>
+    /// Waits for a reason to look. While the watch reports the renewals of the place ahead, it would report its removal
+    /// too, so the waiter sends no read. Once they stop, that counts as a change.
+    /// </summary>
+    /// <returns>No news if the waiter's own renewal is due.</returns>
+    private async Task<KeySignal.News> NextNewsAsync(KeySignal signal, CancellationToken stop)
+    {
+        while (true)
+        {
+            var untilDoubt = RenewalPeriod + EventDelay - _time.GetElapsedTime(_aheadSeenAt);
+            var endsInDoubt = _ahead != keys.Holder && untilDoubt < UntilRenewal;
+            var limit = endsInDoubt ? untilDoubt : UntilRenewal;
+            var news = await signal.WaitAsync(limit, _time, stop).ConfigureAwait(false);
+            if (news == KeySignal.News.None && endsInDoubt) return KeySignal.News.Changed;
+            if (news != KeySignal.News.Renewed) return news;
+            _aheadSeenAt = _time.GetTimestamp();
+        }
     }
 
     /// <summary>A place that expired or was cleared is created again with its ticket, so the order survives.</summary>

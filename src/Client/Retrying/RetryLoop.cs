@@ -128,7 +128,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         var elapsed = time.GetElapsedTime(run.Start);
         if (run.OnlyRefused && elapsed >= policy.RefusedPatience) return run.GiveUp(outOfTime: false);
         var pause = policy.Pause(round, random);
-        if (run.RetryAfter > pause) pause = run.RetryAfter;
+        if (run.RetryAfter > pause) pause = RetryPolicy.WithJitter(run.RetryAfter, run.Deadline - elapsed, random);
         if (elapsed + pause >= run.Deadline) return run.GiveUp(outOfTime: true);
         run.BeginRound();
         var delay = Task.Delay(pause, time, cancellation);

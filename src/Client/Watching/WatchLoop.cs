@@ -44,6 +44,11 @@ internal sealed class WatchLoop(
     Attempts attempts, WatchTiming timing, TimeProvider time, Random random, Func<Server> current,
     Action<Server> leave, string prefix, WatchOptions options)
 {
+    /// <summary>A proxy's Retry-After may be hours, and a watch has no deadline that would bound it.</summary>
+    private static readonly TimeSpan LongestRetryAfter = TimeSpan.FromSeconds(30);
+
+    /// <summary>The servers that refused the watch with a Retry-After, by address.</summary>
+    private readonly Dictionary<string, (long At, TimeSpan Pause)> _refusals = [];
     private readonly DeliveredRevisions? _revisions = options.History ? new() : null;
     private string? _token = options.ResumeAfter;
     private bool _snapshot = options is { Snapshot: true, ResumeAfter: null };
@@ -52,7 +57,8 @@ internal sealed class WatchLoop(
 
     private string Address =>
         $"/_/watch?prefix={Uri.EscapeDataString(prefix)}&values={(options.Values ? "true" : "false")}"
-        + (_snapshot ? "&snapshot=true" : "") + (options.History ? "&history=true" : "");
+        + (_snapshot ? "&snapshot=true" : "") + (options.History ? "&history=true" : "")
+        + (options.SkipRenewals ? "&skipRenewals=true" : "");
 
     public async IAsyncEnumerable<WatchStep> RunAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -61,6 +67,7 @@ internal sealed class WatchLoop(
         {
             if (RestartSnapshot() is { } restart) yield return restart;
             var server = current();
+            await HonorRetryAfterAsync(server, cancellationToken).ConfigureAwait(false);
             var (response, end) = await OpenAsync(server, cancellationToken).ConfigureAwait(false);
             if (response is not null)
             {
@@ -87,6 +94,14 @@ internal sealed class WatchLoop(
             await Task.Delay(timing.Pauses.Pause(_failures++, random), time, cancellationToken)
                 .ConfigureAwait(false);
         }
+    }
+
+    /// <summary>A Retry-After concerns only the server that sent it: the others are tried without that wait.</summary>
+    private Task HonorRetryAfterAsync(Server server, CancellationToken cancellation)
+    {
+        if (!_refusals.Remove(server.Address, out var refusal)) return Task.CompletedTask;
+        var rest = refusal.Pause - time.GetElapsedTime(refusal.At);
+        return rest > TimeSpan.Zero ? Task.Delay(rest, time, cancellation) : Task.CompletedTask;
     }
 
     /// <returns>An answer to read from, or how the attempt failed.</returns>
@@ -122,6 +137,11 @@ internal sealed class WatchLoop(
 
     private WatchStep Refusal(Server server, KvRequest request, KvReply reply)
     {
+        if (reply.RetryAfter is { } asked)
+        {
+            var pause = asked < LongestRetryAfter ? asked : LongestRetryAfter;
+            _refusals[server.Address] = (time.GetTimestamp(), RetryPolicy.WithJitter(pause, TimeSpan.MaxValue, random));
+        }
         if (!AnswerOrigin.Has(request, reply))
             return new WatchStep.Lost(server, ForeignAnswer.Describe(reply), WasOpen: false);
         if (reply.Status == 410)

@@ -21,6 +21,19 @@ public sealed record WatchQuery(
     /// Every kept revision of a key is delivered, in order, and <see cref="WatchKind.Gap"/> reports the others.
     /// </summary>
     public bool History { get; init; }
+
+    /// <summary>
+    /// Whether to leave out a put whose value and content type are those that this watch delivered last for the key.
+    /// </summary>
+    public bool SkipRenewals { get; init; }
+
+    /// <summary>Whether the caller ignores all puts, so that they need not wake the watch. Some still arrive.</summary>
+    internal bool IgnoresPuts { get; init; }
+
+    /// <summary>Why the options contradict each other; null if they do not.</summary>
+    internal string? Problem => History && SkipRenewals
+        ? "A watch of histories delivers every revision, so it cannot skip renewals: choose one of the two."
+        : null;
 }
 
 /// <summary>Whether a watch was started.</summary>

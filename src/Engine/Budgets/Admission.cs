@@ -5,8 +5,9 @@ using System.Threading.RateLimiting;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Admits requests while there is room. There is no queue, which would only add to the load: a request is refused
-/// immediately, or its door tries again for a short while. A refused request was not carried out.
+/// Admits requests while there is room, and shares a full budget among the clients. Only listings have a queue, since
+/// they have few slots. Any other request is refused immediately, or its door tries again for a short while. A refused
+/// request was not carried out.
 /// </summary>
 public sealed class Admission : IDisposable
 {
@@ -19,13 +20,13 @@ public sealed class Admission : IDisposable
     private readonly Turns<bool> _large;
     private long _bytes;
     private long _served;
-    private int _requests;
-    private int _lists;
     private int _bulks;
 
     public Admission(LimitOptions limits, TimeProvider clock)
     {
         (_limits, _clock, _changes, _large) = (limits, clock, new(clock), new(1, clock));
+        Requests = new(limits);
+        Listings = new(clock);
         if (_limits.MaxRequestsPerSecond > 0)
             _rates = PartitionedRateLimiter.Create<IPAddress, IPAddress>(address =>
                 RateLimitPartition.GetTokenBucketLimiter(address, _ => Bucket(_limits.MaxRequestsPerSecond)));
@@ -37,6 +38,10 @@ public sealed class Admission : IDisposable
     /// <summary>The requests of clients so far, admitted or not, without those that only monitor the node.</summary>
     public long Served => Interlocked.Read(ref _served);
 
+    internal RequestSlots Requests { get; }
+
+    internal ListingSlots Listings { get; }
+
     /// <summary>All of these are zero on an idle node.</summary>
     public void Measure(Meter meter)
     {
@@ -44,7 +49,12 @@ public sealed class Admission : IDisposable
             "orleanskv.budget.size", () => [Of("memory", Bytes), Of("changes", _changes.Admitted)], "By",
             "Bytes that requests in progress hold.");
         meter.CreateObservableUpDownCounter<long>(
-            "orleanskv.budget.slots", () => [Of("requests", _requests), Of("listings", _lists), Of("bulks", _bulks)],
+            "orleanskv.budget.slots",
+            () =>
+            [
+                Of("requests", Requests.Count), Of("listings", Listings.Running), Of("waiting", Listings.Waiting),
+                Of("bulks", _bulks),
+            ],
             "{request}", "Requests in progress.");
 
         static Measurement<long> Of(string budget, long used) =>
@@ -55,29 +65,29 @@ public sealed class Admission : IDisposable
 
     /// <param name="changeBytes">The length that the body of a change claims to have; null for a read.</param>
     /// <returns>To be disposed when the request ends; null if there is no room.</returns>
-    public Reservation? TryEnter(long? changeBytes)
+    public Reservation? TryEnter(long? changeBytes, ClientId client = default)
     {
-        if (!TryRequest()) return null;
-        if (changeBytes is not { } length) return new(this, null);
+        if (!TryRequest(client)) return null;
+        if (changeBytes is not { } length) return new(this, client, null);
         // A length over the limit is refused later, with another answer.
-        if (_changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes)) is { } place) return new(this, place);
-        Interlocked.Decrement(ref _requests);
+        var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), client: client);
+        if (place is not null) return new(this, client, place);
+        EndRequest(client);
         return null;
     }
 
     public void Dispose() => _rates?.Dispose();
 
-    /// <summary>Takes the slot of a request; <see cref="Leave"/> frees it.</summary>
-    public bool TryRequest()
-    {
-        if (Interlocked.Increment(ref _requests) <= _limits.MaxRequests) return true;
-        Interlocked.Decrement(ref _requests);
-        return false;
-    }
+    /// <summary>Takes the slot of a request; <see cref="EndRequest"/> frees it.</summary>
+    public bool TryRequest(ClientId client = default) => Requests.TryTake(client);
+
+    public void EndRequest(ClientId client) => Requests.Return(client);
 
     /// <summary>For a change whose value has arrived; null if there is no room, even after a while.</summary>
-    internal ValueTask<WorkLimit.Place?> PlaceAsync(long valueBytes) =>
-        _changes.TryEnter(valueBytes, hasArrived: true) is { } place ? new(place) : WaitForPlaceAsync(valueBytes);
+    internal ValueTask<WorkLimit.Place?> PlaceAsync(long valueBytes, ClientId client) =>
+        _changes.TryEnter(valueBytes, hasArrived: true, client) is { } place
+            ? new(place)
+            : WaitForPlaceAsync(valueBytes, client);
 
     /// <summary>
     /// One large transaction at a time may write, and one may read. Side by side, all would take too long for their
@@ -98,15 +108,6 @@ public sealed class Admission : IDisposable
         return false;
     }
 
-    internal bool TryList()
-    {
-        if (Interlocked.Increment(ref _lists) <= EngineLimits.ParallelLists) return true;
-        Interlocked.Decrement(ref _lists);
-        return false;
-    }
-
-    internal void EndList() => Interlocked.Decrement(ref _lists);
-
     /// <param name="run">Carries out a large batch of writes, with so many at a time.</param>
     internal async Task<T> InBulkAsync<T>(Func<int, Task<T>> run)
     {
@@ -125,7 +126,7 @@ public sealed class Admission : IDisposable
     /// <summary>Whether more than half of the bytes, or for a listing of the listings, is in use.</summary>
     public bool IsScarce(bool isListing) =>
         Bytes > _limits.MaxRequestBytes / 2
-        || (isListing && Volatile.Read(ref _lists) > EngineLimits.ParallelLists / 2);
+        || (isListing && Listings.Running > EngineLimits.ParallelLists / 2);
 
     /// <summary>How long a client may take to accept the next <see cref="EngineLimits.SentAtATime"/>.</summary>
     public TimeSpan SendTimeout(bool isScarce) => TimeSpan.FromSeconds(isScarce
@@ -151,22 +152,16 @@ public sealed class Admission : IDisposable
     /// <inheritdoc cref="WorkLimit.Measured"/>
     internal void Measured(long started, long valueBytes) => _changes.Measured(started, valueBytes);
 
-    public void Leave(long bytes)
-    {
-        Interlocked.Add(ref _bytes, -bytes);
-        Interlocked.Decrement(ref _requests);
-    }
-
     public bool IsWithinRate(IPAddress? client)
     {
         using var lease = _rates?.AttemptAcquire(client ?? IPAddress.None);
         return lease?.IsAcquired ?? true;
     }
 
-    private async ValueTask<WorkLimit.Place?> WaitForPlaceAsync(long valueBytes)
+    private async ValueTask<WorkLimit.Place?> WaitForPlaceAsync(long valueBytes, ClientId client)
     {
         WorkLimit.Place? place = null;
-        await WaitForRoomAsync(() => (place = _changes.TryEnter(valueBytes, hasArrived: true)) is not null);
+        await WaitForRoomAsync(() => (place = _changes.TryEnter(valueBytes, hasArrived: true, client)) is not null);
         return place;
     }
 

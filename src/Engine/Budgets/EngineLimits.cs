@@ -4,9 +4,12 @@ namespace OrleansKv.Engine;
 public static class EngineLimits
 {
     /// <summary>
-    /// Listings at a time; the next is refused. Each holds <see cref="Limits.PageBytes"/> of values and a few more.
+    /// Listings at a time; the next one waits. Each holds <see cref="Limits.PageBytes"/> of values and a few more.
     /// </summary>
     public const int ParallelLists = 16;
+
+    /// <summary>Listings that may wait: about as many as a node serves within <see cref="ListWait"/>.</summary>
+    public const int WaitingLists = 2048;
 
     /// <summary>Bytes of an answer that are sent at a time.</summary>
     public const int SentAtATime = 64 * 1024;
@@ -52,6 +55,11 @@ public static class EngineLimits
 
     /// <summary>How long a call waits for room in the budgets, if its door waits at all.</summary>
     public static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long a listing waits for a slot. With the time of the listing itself, that is less than a client's attempt.
+    /// </summary>
+    public static readonly TimeSpan ListWait = TimeSpan.FromSeconds(3);
 
     /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
     public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);

@@ -9,6 +9,9 @@ namespace OrleansKv.Engine;
 /// <remarks>docs/http.md has them as a table.</remarks>
 public sealed class LimitOptions
 {
+    /// <summary>A client that watches has a second connection for its calls, and other clients need some.</summary>
+    public const int DefaultConnections = 25_000;
+
     private const string Section = "limits";
 
     /// <summary>Longest key, in bytes of UTF-8: it travels in every message of its register.</summary>
@@ -50,9 +53,9 @@ public sealed class LimitOptions
     /// kilobytes.
     /// </summary>
     [OptionRange(1, 1_000_000, "connections")]
-    public int MaxConnections { get; set; } = 10_000;
+    public int MaxConnections { get; set; } = DefaultConnections;
 
-    /// <summary>Requests in progress, without watches; the next is a 503. More would only wait.</summary>
+    /// <summary>Requests in progress, without watches; the next is a 503, unless its client has few.</summary>
     [OptionRange(1, 100_000, "requests")]
     public int MaxRequests { get; set; } = 1024;
 
@@ -72,7 +75,7 @@ public sealed class LimitOptions
     /// <summary>Open watches; the next is a 503. Each keeps a buffer.</summary>
     /// <remarks>Enforced by the store, because it applies to watches over HTTP and over Orleans together.</remarks>
     [OptionRange(1, 100_000, "watchers")]
-    public int MaxWatchers { get; set; } = Limits.Watchers;
+    public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
 
     /// <summary>
     /// Bytes of large values on their way to watchers, and their copies; as many again may wait. Then watches end, and

@@ -2,7 +2,8 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// Bounds the changes in progress to as many as the node completes in the target time. So under overload it still
-/// acknowledges nearly as much as it can, and refuses the rest immediately.
+/// acknowledges nearly as much as it can, and refuses the rest immediately. The refusals go to the flows that hold
+/// more than an equal share.
 /// </summary>
 /// <remarks>
 /// If changes take longer than the target, they wait in queues, and admitting more makes all of them slower, up to the
@@ -28,6 +29,9 @@ public sealed class WorkLimit(TimeProvider clock)
     /// <summary>Before anything is measured: what a slow disk stores before the deadline.</summary>
     internal const long InitialBytes = 8 * 1024 * 1024;
 
+    /// <summary>How far the changes of one size may exceed the limit, for flows that are below their share.</summary>
+    private const double Overdraft = 1.5;
+
     private const double Growth = 1.25;
     private const double Reduction = 0.5;
 
@@ -41,6 +45,8 @@ public sealed class WorkLimit(TimeProvider clock)
 
     /// <summary>The places of bodies that have not arrived completely, oldest first.</summary>
     private readonly Queue<Place> _arriving = new();
+    private readonly Holdings<Flow> _flows = new();
+    private readonly Holdings<RequestSize> _sizes = new();
     private double _limit = InitialBytes;
     private long _admitted;
     private long _steppedAt = clock.GetTimestamp();
@@ -66,9 +72,9 @@ public sealed class WorkLimit(TimeProvider clock)
 
     /// <summary>Takes a place, usually before the body is read.</summary>
     /// <returns>Null if there is no room; otherwise it must be disposed.</returns>
-    public Place? TryEnter(long bodyBytes, bool hasArrived = false)
+    public Place? TryEnter(long bodyBytes, bool hasArrived = false, ClientId client = default)
     {
-        var place = new Place(this, OfChange + bodyBytes, clock.GetTimestamp());
+        var place = new Place(this, client, OfChange + bodyBytes, clock.GetTimestamp());
         lock (_gate)
         {
             GiveUpSlowBodies();
@@ -102,16 +108,30 @@ public sealed class WorkLimit(TimeProvider clock)
         if (_admitted >= _limit)
         {
             _wasReached = true;
-            return false;
+            if (!IsOwedRoom(place.Flow)) return false;
         }
-        _admitted += place.Bytes;
+        Count(place.Flow, place.Bytes);
         place.IsTaken = true;
         return true;
     }
 
+    /// <summary>
+    /// Whether a flow may exceed the limit, because others hold its share. They pay that back: they are refused until
+    /// the total is below the limit again.
+    /// </summary>
+    private bool IsOwedRoom(Flow flow) =>
+        _flows.Of(flow) < _limit / _flows.Holders && _sizes.Of(flow.Size) < Overdraft * _limit;
+
+    private void Count(Flow flow, long bytes)
+    {
+        _admitted += bytes;
+        _flows.Add(flow, bytes);
+        _sizes.Add(flow.Size, bytes);
+    }
+
     private void GiveUp(Place place)
     {
-        if (place.IsTaken) _admitted -= place.Bytes;
+        if (place.IsTaken) Count(place.Flow, -place.Bytes);
         place.IsTaken = false;
     }
 
@@ -126,11 +146,13 @@ public sealed class WorkLimit(TimeProvider clock)
     }
 
     /// <summary>The place of one request; its fields are guarded by the lock.</summary>
-    public sealed class Place(WorkLimit limit, long bytes, long since) : IDisposable
+    public sealed class Place(WorkLimit limit, ClientId client, long bytes, long since) : IDisposable
     {
         private bool _isDisposed;
 
         internal long Bytes { get; private set; } = bytes;
+
+        internal Flow Flow => Flow.OfChange(client, Bytes - OfChange);
 
         internal long Since => since;
 

@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace OrleansKv.Engine;
 
 /// <summary>Who calls the engine, through which door, for whose keys, and until when.</summary>
@@ -5,6 +7,12 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
 {
     /// <summary>The application whose keys it names, without their prefix; null: the ordinary keys.</summary>
     public string? Application { get; init; }
+
+    /// <summary>Where the call comes from; null if its door does not know.</summary>
+    public IPAddress? Address { get; init; }
+
+    /// <summary>The client whose share of the budgets the call uses.</summary>
+    public ClientId Client => new(Address, Grant.Holder);
 
     /// <summary>What the request holds of the node's budgets, if its door has admitted it as a whole.</summary>
     public Reservation? Reservation { get; init; }
@@ -25,4 +33,8 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
 
     /// <summary>Reserves memory for a part of its answer.</summary>
     internal bool TryTake(long bytes) => Reservation?.TryTake(bytes) ?? true;
+
+    /// <inheritdoc cref="Reservation.TryListAsync"/>
+    internal Task<bool> TryListAsync(int keys, CancellationToken cancellation) =>
+        Reservation?.TryListAsync(keys, cancellation) ?? Task.FromResult(true);
 }

@@ -40,7 +40,7 @@ public static class Histories
         if (query.After is not null && !Key.TryCreateExisting(query.After, out _, out _))
             return new Refusal.Invalid("The cursor is not valid: send the one from the previous answer.");
         if (engine.Store.Histories is not { } store) return NotKept;
-        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (!await caller.TryListAsync(query.Limit, cancellation)) return new Refusal.Overloaded();
         ApplicationRange? range = caller.Application is { } name ? new(name) : null;
         if (await store.ListAsync(range?.Stored(query) ?? query, cancellation) is not { } page) return NoAnswer;
         return range?.Plain(page) ?? page;

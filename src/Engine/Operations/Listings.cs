@@ -70,7 +70,7 @@ public static class Listings
         if (cursor is not null
             && !(cursor.StartsWith(range, StringComparison.Ordinal) && Key.TryCreateAny(cursor, out _, out _)))
             return new Refusal.Invalid("The cursor is not valid: send the one from the previous answer.");
-        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (!await caller.TryListAsync(Limits.PageKeys, cancellation)) return new Refusal.Overloaded();
         if (caller.Application is not null)
             prefix = new ApplicationRange(caller.Application).Stored(new ListQuery(prefix, null, 1)).Prefix;
         var step = await engine.Store.RaiseFloorAsync(floor, prefix, cursor, cancellation);
@@ -82,7 +82,7 @@ public static class Listings
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
     {
         if (caller.Lacks(Role.Read) is { } refusal) return refusal;
-        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (!await caller.TryListAsync(Limits.PageKeys, cancellation)) return new Refusal.Overloaded();
         return await engine.Store.HighestRevisionAsync(cancellation) is { } revision
             ? revision
             : new Refusal.Unavailable(NoFloor);

@@ -20,7 +20,7 @@ public static class Snapshots
         var position = cursor is null ? null : SnapshotCursor.Parse(cursor);
         if (cursor is not null && position is null)
             return new Refusal.Invalid("The cursor is not valid: send the one from the previous page of the snapshot.");
-        if (caller.Reservation?.TryList() == false) return new Refusal.Overloaded();
+        if (!await caller.TryListAsync(limit, cancellation)) return new Refusal.Overloaded();
         if (caller.Application is { } name)
             prefix = new ApplicationRange(name).Stored(new ListQuery(prefix, null, limit)).Prefix;
         var result = await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation);

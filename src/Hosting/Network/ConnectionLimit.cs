@@ -14,6 +14,9 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
 {
     private const int Reserve = 64;
 
+    /// <summary>The most files that are set aside for the reserve, and for connections that are being closed.</summary>
+    private const int MaxClosing = 512;
+
     private readonly Lock _gate = new();
 
     /// <summary>
@@ -26,7 +29,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
     /// <param name="files">What the limit of open files leaves for these connections, the reserve included.</param>
     public static ConnectionLimit Within(int max, int files) => max + Reserve <= files
         ? new(max)
-        : new(Math.Min(max, files - (files / 8)), Math.Min(Reserve, files / 8));
+        : new(Math.Min(max, files - Math.Min(files / 8, MaxClosing)), Math.Min(Reserve, files / 8));
 
     /// <summary>Counts a connection that was just accepted; may close another one for it.</summary>
     /// <returns>False: there is no room, and it was closed.</returns>

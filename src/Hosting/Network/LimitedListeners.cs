@@ -23,10 +23,16 @@ internal sealed class LimitedListeners(IConnectionListenerFactory listeners, Con
 
     private sealed class Listener(IConnectionListener listener, ConnectionLimit limit) : IConnectionListener
     {
+        /// <summary>Connections that are accepted before the node's other work, such as pings, runs again.</summary>
+        private const int Batch = 32;
+
+        private long _accepted;
+
         public EndPoint EndPoint => listener.EndPoint;
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken)
         {
+            if (++_accepted % Batch == 0) await Task.Yield();
             while (await listener.AcceptAsync(cancellationToken) is { } connection)
             {
                 if (limit.TryAdmit(connection)) return connection;

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Replicas;
@@ -8,8 +9,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// The changes of this replica in the order of their change numbers, read once for all watchers. Without watchers
-/// nothing runs, and the writer only reads one field.
+/// The changes of this replica in the order of their change numbers, read once for all watchers. A change wakes
+/// only the watchers that it concerns (rule R153). Without watchers nothing runs, and the writer only reads one field.
 /// </summary>
 /// <remarks>
 /// Every wait resumes in its caller's context without passing through the thread pool, so a seed of the simulation
@@ -17,7 +18,8 @@ namespace OrleansKv.Replication.Watching;
 /// </remarks>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
-    Replica replica, ClusterContext cluster, Func<VersionVector> progress, ILogger log)
+    Replica replica, ClusterContext cluster, WatcherTurns turns, CoalescedReads reads, Func<VersionVector> progress,
+    ILogger log)
 {
     /// <summary>Changes kept in memory; a watcher that is further behind reads the store.</summary>
     private const int Capacity = 16_384;
@@ -43,19 +45,23 @@ internal sealed class ChangeFeed(
     /// <summary>Changes in one page for a watcher.</summary>
     private const int WatcherPage = 256;
 
+    /// <summary>A sleep of at least this length may end a little late.</summary>
+    private static readonly TimeSpan LongSleep = TimeSpan.FromSeconds(1);
+
     private readonly RecentChanges _recent = new(Capacity);
     private readonly Watermarks _watermarks = new();
     private readonly Lock _gate = new();
-
-    /// <summary>Watchers that are far behind read the disk one at a time.</summary>
-    private readonly Channel<bool> _diskTurn = Channel.CreateBounded<bool>(1);
+    private readonly AudienceIndex _audiences = new(turns);
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(1);
-    private TaskCompletionSource _more = new();
     private int _readers;
     private long _end;
     private long _epoch;
 
     private IAcceptorStore Store => replica.Store;
+
+    public BacklogPages Backlog { get; } = new(replica.Store);
+
+    public int Watchers => Volatile.Read(ref _readers);
 
     /// <summary>Watermarks begun from now on have a higher number than this.</summary>
     public long WatermarkNumber
@@ -75,8 +81,9 @@ internal sealed class ChangeFeed(
                 await _wake.Reader.ReadAsync(cancellation);
                 if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
                 var from = Volatile.Read(ref _end);
+                var woken = turns.Requested;
                 ReadNew();
-                work += ReadWork + (Volatile.Read(ref _end) - from) + (Volatile.Read(ref _readers) / WatchersPerChange);
+                work += ReadWork + (Volatile.Read(ref _end) - from) + ((turns.Requested - woken) / WatchersPerChange);
                 if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), cluster.Time, cancellation);
             }
         }
@@ -92,23 +99,31 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>Adds a watcher; the first one starts the feed.</summary>
-    public void Add()
+    public Subscription Add(Interest interest)
     {
+        Audience audience;
         lock (_gate)
         {
-            if (_readers++ > 0) return;
-            replica.Committed += Wake; // first, or a commit could be missed
-            (_end, _epoch) = (Store.LastChange, Store.State.Epoch);
-            _recent.Reset(_end);
-            _watermarks.Clear();
+            if (_readers++ == 0)
+            {
+                replica.Committed += Wake; // first, or a commit could be missed
+                _end = Store.LastChange;
+                _epoch = Store.State.Epoch;
+                _recent.Reset(_end);
+                _watermarks.Clear();
+            }
+            audience = _audiences.Join(interest, _end);
         }
+        return new(audience, audience.Values?.Join() ?? 0);
     }
 
     /// <summary>Removes a watcher; after the last one the feed stops.</summary>
-    public void Remove()
+    public void Remove(Subscription subscription)
     {
+        subscription.Audience.Values?.Leave(subscription.Seat);
         lock (_gate)
         {
+            _audiences.Leave(subscription.Audience);
             if (--_readers > 0) return;
             replica.Committed -= Wake;
             _recent.Reset(_end);
@@ -125,29 +140,66 @@ internal sealed class ChangeFeed(
         return peers.With(cluster.Self, Store.LastChange);
     }
 
-    /// <summary>The changes after a position, usually from memory.</summary>
+    /// <summary>The changes after a position that concern a watch, once it is that watch's turn.</summary>
+    /// <param name="epoch">The clear epoch that the watch has seen. A newer one ends the wait.</param>
     /// <param name="patience">How long to wait for a change; then the page is empty.</param>
-    public async Task<FeedPage> NextAsync(long position, TimeSpan patience, CancellationToken cancellation)
+    public async Task<FeedPage> NextAsync(
+        Subscription subscription, long position, long epoch, TimeSpan patience, CancellationToken cancellation)
     {
-        var waited = cluster.Time.GetTimestamp();
-        while (true)
+        if (patience > TimeSpan.Zero && TrySleep(subscription, position, epoch) is { } sleeper)
         {
-            Task more;
-            long epoch;
+            // Heartbeats that are due together share the cost of waking a thread.
+            if (patience >= LongSleep) patience = SharedTick.After(patience, cluster.Time);
+            using var timeout = cluster.Time.CreateTimer(EndSleep, sleeper, patience, Timeout.InfiniteTimeSpan);
+            using var canceled = cancellation.UnsafeRegister(EndSleep, sleeper);
+            await sleeper.Task;
+            position = sleeper.Position;
+        }
+        else
+        {
+            await turns.NextAsync();
+        }
+        cancellation.ThrowIfCancellationRequested();
+        var audience = subscription.Audience;
+        var page = RecentAfter(position, audience)
+            ?? await Backlog.AfterAsync(position, audience.Interest, cancellation);
+        if (page.Changes.Count < WatcherPage) return page;
+        return page with { Changes = [.. page.Changes.Take(WatcherPage)], End = page.Changes[WatcherPage - 1].Change };
+    }
+
+    /// <summary>The changes that an interest covers, after one number and up to a slightly higher one.</summary>
+    public async ValueTask<List<Changed>> BetweenAsync(
+        long since, long upTo, Interest interest, CancellationToken cancellation)
+    {
+        var found = new List<Changed>();
+        while (since < upTo && !TryAddRecent())
+        {
+            var page = await Backlog.AfterAsync(since, interest, cancellation);
+            found.AddRange(page.Changes);
+            since = page.End;
+        }
+        // The feed may not have read the very last commits yet.
+        if (since < upTo) found.AddRange(Changed.In(Store.Changes(since, (int)(upTo - since))));
+        return found.FindAll(changed => changed.Change <= upTo && interest.Covers(changed.Key));
+
+        bool TryAddRecent()
+        {
             lock (_gate)
             {
-                if (position < _recent.From) break;
-                var changes = _recent.After(position, WatcherPage);
-                var end = changes.Count == WatcherPage ? changes[^1].Change : Math.Max(position, _end);
-                if (changes.Count > 0) return new(changes, end, IsRecent: true);
-                (more, epoch) = (_more.Task, _epoch);
-                position = end;
+                if (since < _recent.From) return false;
+                found.AddRange(_recent.Between(since, upTo, interest, int.MaxValue));
+                since = Math.Max(since, _end);
+                return true;
             }
-            var rest = patience - cluster.Time.GetElapsedTime(waited);
-            if (rest <= TimeSpan.Zero || !await WaitForChangeAsync(more, rest, cancellation) || epoch != Epoch)
-                return new([], position, IsRecent: true);
         }
-        return await ReadStoreAsync(position, cancellation);
+    }
+
+    /// <summary>Wakes every watcher that sleeps, for news that the feed does not have.</summary>
+    public void WakeAll()
+    {
+        lock (_gate)
+            foreach (var audience in _audiences.All)
+                audience.WakeAll(_end);
     }
 
     /// <summary>The newest watermark that a watcher has reached.</summary>
@@ -157,29 +209,30 @@ internal sealed class ChangeFeed(
         lock (_gate) return _watermarks.ReachedBy(position, after);
     }
 
-    private long Epoch
+    private FeedPage? RecentAfter(long position, Audience audience)
     {
-        get
+        lock (_gate)
         {
-            lock (_gate) return _epoch;
+            var end = Math.Max(position, audience.EndWithin(_end));
+            if (position >= audience.LastChange) return new([], Start: end, end, IsRecent: true);
+            if (position < _recent.From) return null;
+            var changes = _recent.Between(position, audience.LastChange, audience.Interest, WatcherPage);
+            return new(changes, position, end, IsRecent: true);
         }
     }
 
-    /// <summary>A bare promise is not an event.</summary>
-    private static bool HasEntry(ChangedKey changed) => !changed.Accepted.IsNone;
-
-    private async Task<bool> WaitForChangeAsync(Task more, TimeSpan limit, CancellationToken cancellation)
+    /// <returns>Null if the watcher has something to do.</returns>
+    private Audience.Sleeper? TrySleep(Subscription subscription, long position, long epoch)
     {
-        try
-        {
-            await more.WaitAsync(limit, cluster.Time, cancellation);
-            await Task.Yield(); // leaves the thread of the feed, which has other watchers to wake
-            return true;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
+        var audience = subscription.Audience;
+        lock (_gate)
+            return position >= audience.LastChange && epoch >= _epoch ? audience.Sleep(subscription, position) : null;
+    }
+
+    private void EndSleep(object? state)
+    {
+        var sleeper = (Audience.Sleeper)state!;
+        lock (_gate) sleeper.Subscription.Audience.Wake(sleeper, _end);
     }
 
     /// <summary>Called on the thread of the writer.</summary>
@@ -204,131 +257,58 @@ internal sealed class ChangeFeed(
     /// <summary>Appends a page. The feed may have been restarted meanwhile, which is harmless.</summary>
     private void Append(IReadOnlyList<ChangedKey> page, long whole, long number, VersionVector peers)
     {
+        // Both are read after the page, so they show every clear and erasure that has affected it.
         var epoch = Store.State.Epoch;
-        TaskCompletionSource waiting;
+        var erased = Store.ErasedUpTo;
+        var toScreen = new List<Audience>();
         lock (_gate)
         {
-            foreach (var changed in page.Where(changed => changed.Change > _end && HasEntry(changed)))
-                _recent.Add(new(changed.Change, changed.Key));
+            var from = _end;
             _end = Math.Max(_end, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
+            // A deletion that was erased before the feed read it may have had any key, and a clear concerns all keys.
+            var concernsAll = erased > from || epoch > _epoch;
+            _epoch = Math.Max(_epoch, epoch);
+            if (concernsAll)
+                foreach (var audience in _audiences.All)
+                    audience.Doubt(from, _end);
+            foreach (var changed in Changed.In(page).Where(changed => changed.Change > from))
+            {
+                _recent.Add(changed);
+                if (!concernsAll) _audiences.Announce(changed, toScreen);
+            }
             if (whole > 0) _watermarks.Add(number, _end, peers, cluster.Clock.Now);
-            if (page.Count == 0 && epoch == _epoch) return;
-            _epoch = epoch;
-            waiting = _more;
-            _more = new();
         }
-        waiting.SetResult();
+        foreach (var audience in toScreen) _ = ScreenAsync(audience);
     }
 
-    private async Task<FeedPage> ReadStoreAsync(long position, CancellationToken cancellation)
+    /// <summary>
+    /// Reads the changed keys once for an audience that skips puts, so that a renewal wakes none of its watchers.
+    /// </summary>
+    private async Task ScreenAsync(Audience audience)
     {
-        await _diskTurn.Writer.WriteAsync(true, cancellation);
+        while (true)
+        {
+            await turns.NextAsync();
+            Changed[] changes;
+            lock (_gate) changes = audience.NextToScreen(FeedFollower.MaxReadAhead);
+            if (changes.Length == 0) return;
+            var values = await Task.WhenAll(changes.Select(TryReadValueAsync));
+            lock (_gate)
+                foreach (var (changed, value) in changes.Zip(values))
+                    audience.Publish(changed, value);
+        }
+    }
+
+    private async Task<ValuePrint?> TryReadValueAsync(Changed changed)
+    {
         try
         {
-            var last = Store.LastChange;
-            var page = Store.Changes(position, Page);
-            var changes = page.Where(HasEntry)
-                .Select(changed => new Changed(changed.Change, changed.Key))
-                .ToList();
-            return new(changes, page.Count > 0 ? page[^1].Change : Math.Max(position, last), IsRecent: false);
+            return ValuePrint.Of(await reads.ReadAsync(changed.Key, changed.Change, -1, CancellationToken.None));
         }
-        finally
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            _diskTurn.Reader.TryRead(out _);
+            // That wakes the watchers. Their own reads meet the failure, and handle it.
+            return null;
         }
     }
-}
-
-/// <summary>A page of changes.</summary>
-/// <param name="End">The page covers everything up to this change number.</param>
-/// <param name="IsRecent">The page comes from memory, so it skips no key that has changed again since.</param>
-internal readonly record struct FeedPage(IReadOnlyList<Changed> Changes, long End, bool IsRecent);
-
-/// <summary>A key that this replica stored under a change number.</summary>
-internal readonly record struct Changed(long Change, Key Key);
-
-/// <summary>A ring buffer of the newest changes in the order of their change numbers. Not thread-safe.</summary>
-internal sealed class RecentChanges(int capacity)
-{
-    private readonly Changed[] _items = new Changed[capacity];
-    private long _first;
-    private long _next;
-
-    /// <summary>All added changes after this number are here.</summary>
-    public long From { get; private set; }
-
-    /// <summary>Clears the buffer; it then starts after a change number.</summary>
-    public void Reset(long from)
-    {
-        Array.Clear(_items); // otherwise old keys would stay in memory
-        (_first, _next, From) = (0, 0, from);
-    }
-
-    public void Add(Changed changed)
-    {
-        if (_next - _first == _items.Length) From = this[_first++].Change;
-        this[_next++] = changed;
-    }
-
-    public List<Changed> After(long change, int limit)
-    {
-        var (low, high) = (_first, _next);
-        while (low < high)
-        {
-            var middle = low + ((high - low) / 2);
-            if (this[middle].Change > change) high = middle;
-            else low = middle + 1;
-        }
-        var found = new List<Changed>((int)Math.Min(limit, _next - low));
-        for (; low < _next && found.Count < limit; low++) found.Add(this[low]);
-        return found;
-    }
-
-    private ref Changed this[long sequence] => ref _items[sequence % _items.Length];
-}
-
-/// <summary>
-/// Watermarks of the feed: how far catch-up had examined the peers before the feed was read to its end. A watcher
-/// that has reached that end has covered that much of the peers too. Not thread-safe.
-/// </summary>
-internal sealed class Watermarks
-{
-    private const int Capacity = 32;
-
-    /// <summary>
-    /// In milliseconds: a watermark that follows another one sooner replaces it, so that those kept reach back for
-    /// some seconds.
-    /// </summary>
-    private const int MinInterval = 200;
-
-    private readonly List<Watermark> _watermarks = [];
-    private long _next;
-
-    /// <summary>The number of the last watermark that was begun.</summary>
-    public long Number { get; private set; }
-
-    /// <summary>
-    /// Called before the progress is taken. It may be that of other disks than a watch that opens later knows.
-    /// </summary>
-    public long Begin() => ++Number;
-
-    /// <param name="number">What <see cref="Begin"/> returned.</param>
-    /// <param name="end">The end of the feed.</param>
-    /// <param name="peers">The progress of catch-up, taken before the feed was read.</param>
-    /// <param name="now">Milliseconds on a monotonic clock.</param>
-    public void Add(long number, long end, VersionVector peers, long now)
-    {
-        if (now < _next && _watermarks.Count > 0) _watermarks.RemoveAt(_watermarks.Count - 1);
-        else _next = now + MinInterval;
-        if (_watermarks.Count == Capacity) _watermarks.RemoveAt(0);
-        _watermarks.Add(new(number, end, peers));
-    }
-
-    /// <summary>The progress at the newest watermark up to a position; null when there is none.</summary>
-    public VersionVector? ReachedBy(long position, long after) =>
-        _watermarks.FindLast(w => w.End <= position && w.Number > after)?.Peers;
-
-    public void Clear() => _watermarks.Clear();
-
-    private sealed record Watermark(long Number, long End, VersionVector Peers);
 }

@@ -27,15 +27,14 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
     /// </summary>
     public async Task SettleNewestAsync(CancellationToken cancellation)
     {
-        var newest = context.Store.Changes(Math.Max(0, cursor.Position - Newest), Newest)
-            .Where(changed => cursor.IsWanted(changed.Key))
-            .Select(changed => changed.Key).ToArray();
+        var since = Math.Max(0, cursor.Position - Newest);
+        var newest = await context.Feed.BetweenAsync(since, cursor.Position, cursor.Interest, cancellation);
         foreach (var chunk in newest.Chunk(ReadAhead))
         {
-            foreach (var key in chunk) context.Reads.Prefetch(key, cursor.Position, -1);
-            foreach (var key in chunk)
+            foreach (var (change, key) in chunk) context.Reads.Prefetch(key, change, -1);
+            foreach (var (change, key) in chunk)
             {
-                var entry = await context.Reads.ReadAsync(key, cursor.Position, -1, cancellation);
+                var entry = await context.ReadAsync(key, change, -1, cancellation);
                 // A snapshot has yet to deliver it.
                 if (entry is not null && cursor.Token.After is null) cursor.Skip(key, entry.Revision);
             }
@@ -58,16 +57,19 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
     {
         var epoch = context.Store.State.Epoch;
         if (await cursor.ClearBeforeAsync(epoch, cancellation) is { } clear) yield return clear;
-        var page = await context.Feed.NextAsync(cursor.Position, patience, cancellation);
+        // A watch notes that it has caught up before it sleeps, or the watermarks of that time would not count for it.
+        if (cursor.IsBehind) patience = TimeSpan.Zero;
+        var page = await context.Feed.NextAsync(cursor.Subscription, cursor.Position, epoch, patience, cancellation);
         cursor.NotePage(page.IsRecent);
+        if (page.Start > cursor.Position) cursor.Advance(page.Start);
         if (MayHaveMissed(cursor.Position)) yield break;
-        var wanted = page.Changes.Where(changed => cursor.IsWanted(changed.Key)).ToArray();
+        var wanted = page.Changes;
         var started = 0;
         foreach (var (i, change) in wanted.Index())
         {
-            for (; started < Math.Min(wanted.Length, i + _readAhead); started++)
+            for (; started < Math.Min(wanted.Count, i + _readAhead); started++)
                 context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, cursor.StaleUpTo);
-            var entry = await context.Reads.ReadAsync(change.Key, change.Change, cursor.StaleUpTo, cancellation);
+            var entry = await context.ReadAsync(change.Key, change.Change, cursor.StaleUpTo, cancellation);
             // The lock on a new key is no deletion, but it can hide one that only the others have erased (rule R119).
             var isErased = entry is { IsBlank: true } && entry.FollowsErased(context.Replica.ReadLocal(change.Key));
             if (entry is { IsBlank: true }) entry = null;

@@ -7,6 +7,11 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>Delivers the changes of the peers to one watch, while this node's replica is full (rule R142).</summary>
 internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, FeedFollower feed)
 {
+    /// <summary>The rate at which the watchers of a node return from their rest to poll the peers.</summary>
+    private const int WatchersPerMillisecond = 4;
+
+    private bool _mayRest;
+
     /// <summary>
     /// The catch-up of a full replica stands still, so a new watch would repeat all changes since the disk filled up.
     /// </summary>
@@ -39,8 +44,20 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
                 yield return change;
         if (cursor.ResyncReason is not null) yield break;
         await foreach (var change in feed.NextAsync(TimeSpan.Zero, cancellation)) yield return change;
-        if (pages.Length == 0)
-            await Task.Delay(TimeSpan.FromMilliseconds(PeerFeeds.Pause), context.Cluster.Time, cancellation);
+        if (pages.Any(page => page.Changes.Count == Limits.PageKeys)) _mayRest = false;
+        if (pages.Length == 0) await PauseAsync(cancellation);
+    }
+
+    /// <summary>
+    /// The more watchers there are, the longer each rests. Every other pause is short, so that the page which the
+    /// watcher has just requested is still cached when it looks again.
+    /// </summary>
+    private Task PauseAsync(CancellationToken cancellation)
+    {
+        var rest = _mayRest ? context.Feed.Watchers / WatchersPerMillisecond : 0;
+        _mayRest = !_mayRest;
+        var pause = TimeSpan.FromMilliseconds(Math.Max(PeerFeeds.Pause, rest));
+        return Task.Delay(pause, context.Cluster.Time, cancellation);
     }
 
     /// <summary>
@@ -60,7 +77,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
             foreach (var changed in chunk) context.Reads.Prefetch(changed.Key, 0, ticket);
             foreach (var (change, key, _, _) in chunk)
             {
-                if (await context.Reads.ReadAsync(key, 0, ticket, cancellation) is not { IsBlank: false } entry)
+                if (await context.ReadAsync(key, 0, ticket, cancellation) is not { IsBlank: false } entry)
                 {
                     await foreach (var own in feed.UpToAsync(context.Store.LastChange, cancellation)) yield return own;
                     if (cursor.ResyncReason is not null) yield break;
@@ -77,7 +94,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
 
     private IEnumerable<ChangedKey> WantedIn(PeerPage page) => page.Changes.Where(changed =>
         changed.Change > cursor.Token.Positions[page.Peer.Node] && !changed.Accepted.IsNone
-        && cursor.IsWanted(changed.Key));
+        && cursor.Interest.Covers(changed.Key));
 
     /// <returns>The ticket after which their keys may be read.</returns>
     private async Task<long> SettleAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)

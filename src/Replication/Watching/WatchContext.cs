@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -6,12 +7,24 @@ namespace OrleansKv.Replication.Watching;
 
 /// <summary>What the watchers of a node share.</summary>
 internal sealed record WatchContext(
-    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister)
+    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister,
+    WatcherTurns Turns)
 {
     public IAcceptorStore Store => Replica.Store;
 
     /// <summary>Pages of snapshots that are being read. Each may hold a large entry until a peer confirms it.</summary>
     public SemaphoreSlim Pages { get; } = new(32);
+
+    /// <summary>Reads a key. Thousands may wait for the same read, so they continue in turns (rule R155).</summary>
+    /// <inheritdoc cref="CoalescedReads.ReadAsync" path="/param"/>
+    public async ValueTask<Entry?> ReadAsync(Key key, long change, long ticket, CancellationToken cancellation)
+    {
+        var reading = Reads.ReadAsync(key, change, ticket, cancellation);
+        var hasToWait = !reading.IsCompleted;
+        var entry = await reading;
+        if (hasToWait) await Turns.NextAsync();
+        return entry;
+    }
 
     /// <summary>The pause before the next try.</summary>
     public Task PauseAsync(CancellationToken cancellation) =>

@@ -16,9 +16,11 @@ internal sealed class WatchCursor
     /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
     private long _watermarksAfter;
 
-    public WatchCursor(WatchContext context, WatchQuery query, WatchToken start)
+    public WatchCursor(WatchContext context, Subscription subscription, WatchQuery query, WatchToken start)
     {
-        (_context, Prefix, Token) = (context, query.Prefix, start);
+        _context = context;
+        Subscription = subscription;
+        Token = start;
         LastEventAt = context.Cluster.Clock.Now;
         StaleUpTo = context.Reads.Ticket;
         var isNew = query.Token is null;
@@ -27,7 +29,12 @@ internal sealed class WatchCursor
         _watermarksAfter = isNew ? context.Feed.WatermarkNumber : long.MaxValue;
     }
 
-    public string Prefix { get; }
+    public Subscription Subscription { get; }
+
+    public Interest Interest => Subscription.Audience.Interest;
+
+    /// <summary>Whether the watch has yet to reach the recent changes of the feed.</summary>
+    public bool IsBehind => _watermarksAfter == long.MaxValue;
 
     public WatchToken Token { get; set; }
 
@@ -46,6 +53,9 @@ internal sealed class WatchCursor
 
     private ClusterContext Cluster => _context.Cluster;
 
+    /// <summary>Null unless the watch skips renewals.</summary>
+    private DeliveredValues? Values => Subscription.Audience.Values;
+
     /// <summary>A watch of histories begins after this revision.</summary>
     public void Skip(Key key, long revision) => _trail?.Skip(key, revision);
 
@@ -53,13 +63,14 @@ internal sealed class WatchCursor
     public void NotePage(bool isRecent)
     {
         if (!isRecent) _watermarksAfter = long.MaxValue;
-        else if (_watermarksAfter == long.MaxValue) _watermarksAfter = _context.Feed.WatermarkNumber;
+        else if (IsBehind) _watermarksAfter = _context.Feed.WatermarkNumber;
     }
 
     public WatchEvent Resync(string reason)
     {
         ResyncReason = null;
         _delivered.Clear();
+        Values?.Forget(Subscription.Seat);
         if (_trail is not null) _trail = TrailFromNow();
         _watermarksAfter = _context.Feed.WatermarkNumber;
         Token = Token with
@@ -71,16 +82,12 @@ internal sealed class WatchCursor
         return NewEvent(WatchKind.Resync, reason: reason);
     }
 
-    /// <summary>No clear concerns the keys of an application (rule R61).</summary>
-    private bool IsOfApplication => Applications.Contain(Prefix);
-
-    /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
-    public bool IsWanted(Key key) =>
-        (IsOfApplication || !key.IsSystem) && key.Text.StartsWith(Prefix, StringComparison.Ordinal);
-
-    /// <summary>Whether the entry must be delivered. An entry from before the delivered clear must not.</summary>
+    /// <summary>
+    /// Whether the entry must be delivered. An entry from before the delivered clear must not, nor a skipped renewal.
+    /// </summary>
     public bool MustDeliver(Key key, Entry entry) =>
-        _trail is null && entry.Epoch >= ClearEpochs.Of(key, Token.Epoch) && _delivered.TryAdd(key, entry.Revision);
+        _trail is null && entry.Epoch >= ClearEpochs.Of(key, Token.Epoch) && _delivered.TryAdd(key, entry.Revision)
+        && Values?.TryAdd(Subscription.Seat, key, entry) != false;
 
     /// <summary>
     /// The events of an entry in a watch of histories. Their tokens have not passed the key, so a watch that resumes
@@ -117,9 +124,11 @@ internal sealed class WatchCursor
     /// <returns>The clear to deliver before an entry of this clear epoch; null when it was delivered.</returns>
     public async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
-        if (epoch <= Token.Epoch || IsOfApplication) return null;
+        // No clear concerns the keys of an application (rule R61).
+        if (epoch <= Token.Epoch || Interest.IsOfApplication) return null;
         while (!await Majority.InstallAsync(Cluster, epoch)) await _context.PauseAsync(cancellation);
         Token = Token with { Epoch = epoch };
+        Values?.Forget(Subscription.Seat);
         return NewEvent(WatchKind.Clear, epoch);
     }
 

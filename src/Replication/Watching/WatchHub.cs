@@ -18,11 +18,11 @@ public sealed class WatchHub : IWatchable, IDisposable
     private readonly Func<ClusterConfiguration?> _configuration;
     private readonly Func<bool> _isStalled;
     private readonly CancellationTokenSource _stop = new();
+    private readonly WatcherTurns _turns = new();
     private readonly ChangeFeed _feed;
     private readonly CoalescedReads _reads;
     private readonly WatchContext _context;
     private CancellationTokenSource _interruption = new();
-    private int _watchers;
     private volatile int _stalledTicks;
 
     /// <param name="configuration">
@@ -37,24 +37,31 @@ public sealed class WatchHub : IWatchable, IDisposable
         _isStalled = isStalled;
         var settling = new SettlingReader(operations.Quorum, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
-        _feed = new(replica, cluster, CatchUpProgress, log);
+        _feed = new(replica, cluster, _turns, _reads, CatchUpProgress, log);
         var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);
-        _context = new(replica, cluster, _feed, peers, _reads, operations.Lister);
+        _context = new(replica, cluster, _feed, peers, _reads, operations.Lister, _turns);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
     public static bool IsInSnapshot(string token) => WatchToken.Decode(token)?.After is not null;
 
     /// <summary>The most watches that may be open at a time.</summary>
-    public int MaxWatchers { get; set; } = Limits.Watchers;
+    public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
 
     /// <summary>The number of open watches. For status and tests.</summary>
-    public int Count => Volatile.Read(ref _watchers);
+    public int Count => _feed.Watchers;
+
+    /// <inheritdoc cref="WatcherTurns.Requested"/>
+    internal long Wakes => _turns.Requested;
+
+    /// <inheritdoc cref="BacklogPages.Reads"/>
+    internal long PagesRead => _feed.Backlog.Reads;
 
     public ValueTask<WatchOpening> WatchAsync(WatchQuery query, CancellationToken cancellationToken) =>
         new(Open(query));
 
-    internal Task RunAsync(CancellationToken cancellation) => _feed.RunAsync(cancellation);
+    internal Task RunAsync(CancellationToken cancellation) =>
+        Task.WhenAll(_feed.RunAsync(cancellation), _turns.RunAsync(cancellation));
 
     /// <summary>Ends all watches. Clients resume them at another node.</summary>
     internal Task EndAsync() => _stop.CancelAsync();
@@ -70,6 +77,9 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         _stalledTicks = _isStalled() ? _stalledTicks + 1 : 0;
         if (_stalledTicks > Patience) Interlocked.Exchange(ref _interruption, new()).Cancel();
+        // A full replica stores no value that would wake its watchers: they must turn to the peers (rule R142).
+        if (_context.Peers.Needed.Length > 0) _feed.WakeAll();
+        _feed.Backlog.Tick();
     }
 
     public void Dispose()
@@ -118,20 +128,18 @@ public sealed class WatchHub : IWatchable, IDisposable
         using var ended =
             CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, _interruption.Token, cancellation);
         if (_configuration() is not { } configuration) yield break; // it has lost its vote since it was opened
-        Interlocked.Increment(ref _watchers);
-        _feed.Add();
+        var subscription = _feed.Add(Interest.Of(query));
         try
         {
             var start = from ?? StartNow(configuration, query.Snapshot);
             if (resync is not null) start = start with { ConfigurationEpoch = configuration.ConfigurationEpoch };
-            var watcher = new Watcher(_context, query, start, resync);
+            var watcher = new Watcher(_context, subscription, query, start, resync);
             await using var events = watcher.RunAsync(ended.Token).GetAsyncEnumerator(ended.Token);
             while (await NextAsync(events, cancellation)) yield return events.Current;
         }
         finally
         {
-            _feed.Remove();
-            Interlocked.Decrement(ref _watchers);
+            _feed.Remove(subscription);
         }
     }
 

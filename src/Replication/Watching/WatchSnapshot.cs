@@ -28,7 +28,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     {
         if (cursor.Token.After!.Length == 0) await feed.SettleNewestAsync(cancellation);
         var after = cursor.Token.After.Length == 0 ? null : cursor.Token.After;
-        var rest = KeySelection.Of(new(cursor.Prefix, after, SnapshotPage));
+        var rest = KeySelection.Of(new(cursor.Interest.Prefix, after, SnapshotPage));
         while (true)
         {
             var page = await NextPageAsync(rest, cancellation).WaitAsync(cancellation);
@@ -45,7 +45,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
                 foreach (var candidate in chunk)
                 {
                     var key = candidate.Key;
-                    var entry = candidate.Chosen ?? await context.Reads.ReadAsync(key, 0, ticket, cancellation);
+                    var entry = candidate.Chosen ?? await context.ReadAsync(key, 0, ticket, cancellation);
                     if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
                     var done = cursor.Token.After;
                     cursor.Token = cursor.Token with { After = key.Text };
@@ -82,7 +82,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
             await Task.Delay(TimeSpan.FromMilliseconds(ReleasePause), context.Cluster.Time, cancellation);
         }
 
-        ValueTask<Entry?> ReadAsync() => context.Reads.ReadAsync(key, 0, context.Reads.Ticket, cancellation);
+        ValueTask<Entry?> ReadAsync() => context.ReadAsync(key, 0, context.Reads.Ticket, cancellation);
     }
 
     private async Task<CandidatePage?> NextPageAsync(KeySelection keys, CancellationToken cancellation)

@@ -8,9 +8,6 @@ namespace OrleansKv.Replication.Watching;
 /// </summary>
 internal sealed class Watcher
 {
-    /// <summary>The longest wait for the feed, in milliseconds: it does not report that the disk is full.</summary>
-    private const int LongestWait = 1000;
-
     private readonly WatchContext _context;
     private readonly WatchCursor _cursor;
     private readonly FeedFollower _feed;
@@ -21,10 +18,10 @@ internal sealed class Watcher
 
     /// <param name="start">Where to start.</param>
     /// <param name="resync">Why the changes since then cannot be delivered; null when they can.</param>
-    public Watcher(WatchContext context, WatchQuery query, WatchToken start, string? resync)
+    public Watcher(WatchContext context, Subscription subscription, WatchQuery query, WatchToken start, string? resync)
     {
         _context = context;
-        _cursor = new(context, query, start) { ResyncReason = resync };
+        _cursor = new(context, subscription, query, start) { ResyncReason = resync };
         _feed = new(context, _cursor);
         _peers = new(context, _cursor, _feed);
         _snapshot = new(context, _cursor, _feed);
@@ -64,7 +61,7 @@ internal sealed class Watcher
         {
             var rest = _heartbeat - (_context.Cluster.Clock.Now - _cursor.LastEventAt);
             if (rest <= 0) yield return _cursor.NewEvent(WatchKind.Idle);
-            else await foreach (var change in NextWithin(Math.Min(rest, LongestWait))) yield return change;
+            else await foreach (var change in NextWithin(rest)) yield return change;
         }
 
         IAsyncEnumerable<WatchEvent> NextWithin(long milliseconds) => _context.Peers.Needed is [_, ..] peers

@@ -16,6 +16,10 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
     private readonly string _ofEvent = OfEvent(database);
     private readonly GlobPattern? _pattern = subscription.Topic.NewPattern();
 
+    /// <summary>False for a topic such as __keyevent@0__:expired, which watches all keys but wants no write.</summary>
+    private bool ReportsPuts => subscription.Topic.Prefix.StartsWith(_ofKey, StringComparison.Ordinal)
+        || _pattern?.MayMatchAfter(_ofKey) == true || Matches(_ofEvent + "set");
+
     public static bool IsNotification(string channel) => Channel().IsMatch(channel);
 
     /// <returns>Null if no notification is sent to its topic.</returns>
@@ -44,7 +48,12 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
     {
         var (engine, caller) = (call.Node.Engine, Databases.In(call.Caller, database));
         if (prefix.Length > 0) CommandException.Checked(engine.KeyOf(caller, prefix, mustExist: false));
-        var opening = CommandException.Checked(await engine.WatchAsync(caller, new(prefix), default));
+        var query = new WatchQuery(prefix)
+        {
+            SkipRenewals = subscription.Session.SkipsRenewals,
+            IgnoresPuts = !ReportsPuts,
+        };
+        var opening = CommandException.Checked(await engine.WatchAsync(caller, query, default));
         if (opening is not WatchOpening.Opened { Events: var events })
             throw CommandException.NotDone((opening as WatchOpening.Unavailable)?.Reason ?? "");
         var ready = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -82,8 +91,10 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
         }
     }
 
+    private bool Matches(string channel) => _pattern?.Matches(channel) ?? channel == subscription.Topic.Prefix;
+
     private Task SendAsync(string channel, string message) =>
-        _pattern?.Matches(channel) ?? channel == subscription.Topic.Prefix
+        Matches(channel)
             ? subscription.Session.Pushes.PushAsync(
                 subscription.Topic.Push(Encoding.UTF8.GetBytes(channel), Encoding.UTF8.GetBytes(message)),
                 subscription.Session.IsResp3, subscription.Ended)

@@ -114,6 +114,10 @@ internal static class ConnectionCommands
                 session.OrdersByKey = call.Word(2) == "KEY";
                 break;
             case ("ORDER", _): throw new CommandException("ERR use CLIENT ORDER CONNECTION or CLIENT ORDER KEY");
+            case ("SKIP-RENEWALS", 3) when call.Word(2) is "ON" or "OFF":
+                session.SkipsRenewals = call.Word(2) == "ON";
+                break;
+            case ("SKIP-RENEWALS", _): throw new CommandException("ERR use CLIENT SKIP-RENEWALS ON or OFF");
             case ("ID" or "GETNAME" or "INFO" or "SETNAME" or "SETINFO", _): throw SubcommandArity(call);
             case ("TRACKING" or "TRACKINGINFO" or "CACHING" or "GETREDIR", _):
                 throw CommandException.NotSupported($"CLIENT {call.Word(1)}", "use keyspace notifications");

@@ -27,7 +27,7 @@ internal sealed class RedisSession(
     /// <summary>Null: the client needs a token.</summary>
     private readonly Caller? _withoutToken =
         node.Engine.Access.WithoutToken(connection.Features.Get<CertificateOwner>()?.ToString(), null) is { } grant
-            ? new(grant, RedisNode.Rules)
+            ? new(grant, RedisNode.Rules) { Address = AddressOf(connection) }
             : null;
 
     /// <summary>The node whose certificate the client has. It may be removed while the connection is open.</summary>
@@ -40,7 +40,7 @@ internal sealed class RedisSession(
 
     public ConnectionContext Connection => connection;
 
-    public IPAddress? Address { get; } = (connection.RemoteEndPoint as IPEndPoint)?.Address;
+    public IPAddress? Address { get; } = AddressOf(connection);
 
     public string User => _login?.Token.Name ?? DefaultUser;
 
@@ -64,6 +64,9 @@ internal sealed class RedisSession(
     /// <summary>Commands on different keys may take effect in any order.</summary>
     public bool OrdersByKey { get; set; } = node.Hosting.OrdersByKey;
 
+    /// <summary>Whether later subscriptions leave out the "set" of a value that they have reported already.</summary>
+    public bool SkipsRenewals { get; set; }
+
     /// <summary>Whether its first command that tells was one for a Sentinel; see <see cref="Sentinel"/>.</summary>
     public bool? IsOfSentinel { get; set; }
 
@@ -76,6 +79,9 @@ internal sealed class RedisSession(
 
     /// <summary>In RESP2 a subscriber could not tell most replies from notifications.</summary>
     public bool OnlyListens => !IsResp3 && Subscriptions.Count > 0;
+
+    public static IPAddress? AddressOf(ConnectionContext connection) =>
+        (connection.RemoteEndPoint as IPEndPoint)?.Address;
 
     public void Close() => close();
 
@@ -129,6 +135,7 @@ internal sealed class RedisSession(
         Transaction.End();
         (_login, IsResp3, Name, Database, _hasFailedChange) = (null, false, null, 0, false);
         OrdersByKey = node.Hosting.OrdersByKey;
+        SkipsRenewals = false;
     }
 
     private async ValueTask<Login?> LoginAsync(string secret)
@@ -136,7 +143,8 @@ internal sealed class RedisSession(
         var found = await node.Engine.Access.FindAsync(secret);
         if (found.Refusal is Refusal.WrongToken) return null;
         var token = CommandException.Checked(found);
-        return new(secret, token, new(token.ToGrant(), RedisNode.Rules), node.Time.GetTimestamp());
+        var caller = new Caller(token.ToGrant(), RedisNode.Rules) { Address = Address };
+        return new(secret, token, caller, node.Time.GetTimestamp());
     }
 
     private sealed record Login(string Secret, AccessToken Token, Caller Caller, long CheckedAt);

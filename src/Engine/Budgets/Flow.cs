@@ -1,0 +1,36 @@
+using System.Net;
+
+namespace OrleansKv.Engine;
+
+/// <summary>A client, as far as a node can tell clients apart.</summary>
+/// <param name="Address">Null if the door does not know it.</param>
+/// <param name="Holder">The holder of its token or certificate.</param>
+public readonly record struct ClientId(IPAddress? Address, string? Holder);
+
+/// <summary>
+/// The requests of one client that have about the same size. A full budget is shared among flows. The size counts
+/// because clients behind a proxy look like one, and the small requests among theirs must still get through.
+/// </summary>
+internal readonly record struct Flow(ClientId Client, RequestSize Size)
+{
+    public static Flow OfChange(ClientId client, long bodyBytes) => new(client, bodyBytes switch
+    {
+        <= 4 * 1024 => RequestSize.Small,
+        <= 128 * 1024 => RequestSize.Medium,
+        _ => RequestSize.Large,
+    });
+
+    public static Flow OfListing(ClientId client, int keys) => new(client, keys switch
+    {
+        <= 10 => RequestSize.Small,
+        <= 100 => RequestSize.Medium,
+        _ => RequestSize.Large,
+    });
+}
+
+internal enum RequestSize
+{
+    Small,
+    Medium,
+    Large,
+}

@@ -1,0 +1,22 @@
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Engine;
+
+/// <summary>How much of a budget each holder has. Those that hold nothing take no memory. Not thread-safe.</summary>
+internal sealed class Holdings<T>
+    where T : notnull
+{
+    private readonly Dictionary<T, long> _held = [];
+
+    public int Holders => _held.Count;
+
+    public long Of(T holder) => _held.GetValueOrDefault(holder);
+
+    /// <param name="amount">Negative for what is returned.</param>
+    public void Add(T holder, long amount)
+    {
+        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_held, holder, out _);
+        held += amount;
+        if (held == 0) _held.Remove(holder);
+    }
+}

@@ -1,0 +1,47 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// Bounds the requests in progress. Beyond the limit there is a reserve for clients that have few, so that a client
+/// with thousands of connections does not shut them out.
+/// </summary>
+internal sealed class RequestSlots(LimitOptions limits)
+{
+    private readonly Lock _gate = new();
+    private readonly Holdings<ClientId> _clients = new();
+    private int _count;
+
+    public int Count => Volatile.Read(ref _count);
+
+    private int Reserve => limits.MaxRequests / 4;
+
+    /// <summary>A client with fewer requests in progress may use the reserve.</summary>
+    private int Few => limits.MaxRequests / 16;
+
+    public bool TryTake(ClientId client)
+    {
+        lock (_gate)
+        {
+            var excess = _count - limits.MaxRequests;
+            if (excess >= 0 && (excess >= Reserve || _clients.Of(client) >= Few)) return false;
+            Add(client, 1);
+            return true;
+        }
+    }
+
+    /// <summary>Takes a slot for a request that can no longer be refused.</summary>
+    public void Take(ClientId client)
+    {
+        lock (_gate) Add(client, 1);
+    }
+
+    public void Return(ClientId client)
+    {
+        lock (_gate) Add(client, -1);
+    }
+
+    private void Add(ClientId client, int slots)
+    {
+        _count += slots;
+        _clients.Add(client, slots);
+    }
+}

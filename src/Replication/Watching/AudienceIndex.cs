@@ -1,0 +1,54 @@
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>
+/// Finds the audiences of a key with one lookup for each length that a watched prefix has, however many watches there
+/// are. Not thread-safe.
+/// </summary>
+internal sealed class AudienceIndex(WatcherTurns turns)
+{
+    private readonly Dictionary<string, List<Audience>> _byPrefix = new(StringComparer.Ordinal);
+
+    /// <summary>The number of audiences, by the length of their prefix.</summary>
+    private readonly SortedList<int, int> _lengths = [];
+    private readonly DeliveredValues.Budget _budget = new();
+
+    public IEnumerable<Audience> All => _byPrefix.Values.SelectMany(audiences => audiences);
+
+    public Audience Join(Interest interest, long feedEnd)
+    {
+        if (!_byPrefix.TryGetValue(interest.Prefix, out var audiences)) _byPrefix[interest.Prefix] = audiences = [];
+        var audience = audiences.Find(other => other.Interest == interest);
+        if (audience is null)
+        {
+            audience = new(interest, feedEnd, turns, interest.Skipped == SkippedPuts.Renewals ? new(_budget) : null);
+            audiences.Add(audience);
+            _lengths[interest.Prefix.Length] = _lengths.GetValueOrDefault(interest.Prefix.Length) + 1;
+        }
+        audience.Members++;
+        return audience;
+    }
+
+    public void Leave(Audience audience)
+    {
+        if (--audience.Members > 0) return;
+        var prefix = audience.Interest.Prefix;
+        _byPrefix[prefix].Remove(audience);
+        if (_byPrefix[prefix].Count == 0) _byPrefix.Remove(prefix);
+        if (--_lengths[prefix.Length] == 0) _lengths.Remove(prefix.Length);
+    }
+
+    /// <summary>Gives a change to the audiences whose interest covers its key.</summary>
+    /// <param name="toScreen">Receives the audiences for which screening must start.</param>
+    public void Announce(Changed changed, List<Audience> toScreen)
+    {
+        var key = changed.Key.Text;
+        var lookup = _byPrefix.GetAlternateLookup<ReadOnlySpan<char>>();
+        for (var i = 0; i < _lengths.Count && _lengths.GetKeyAtIndex(i) <= key.Length; i++)
+        {
+            if (!lookup.TryGetValue(key.AsSpan(0, _lengths.GetKeyAtIndex(i)), out var audiences)) continue;
+            foreach (var audience in audiences)
+                if (audience.Interest.Covers(changed.Key) && audience.Add(changed))
+                    toScreen.Add(audience);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+using System.Buffers.Binary;
+using System.Collections;
+using System.Security.Cryptography;
+using OrleansKv.Consensus;
+
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>
+/// Remembers which watches of an audience hold a key's value, that is, delivered it in their last event for the key
+/// (rule R156). A key has one digest, and one bit for each watch. Forgetting is always safe: it costs one more event.
+/// </summary>
+internal sealed class DeliveredValues(DeliveredValues.Budget budget)
+{
+    /// <summary>Keys of one audience, so that a watch of a huge prefix leaves memory for the others.</summary>
+    private const int MaxKeys = 65_536;
+
+    /// <summary>The memory for all audiences of a node. Renewals of keys that do not fit are delivered.</summary>
+    private const int MaxBytes = 64 * 1024 * 1024;
+
+    /// <summary>What a key takes besides its texts and its bits.</summary>
+    private const int BytesPerKey = 256;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Key, Holders> _keys = [];
+    private readonly Stack<int> _freeSeats = new();
+    private int _seats;
+
+    /// <returns>The seat of a new watch, which holds no value.</returns>
+    public int Join()
+    {
+        lock (_gate) return _freeSeats.TryPop(out var seat) ? seat : _seats++;
+    }
+
+    public void Leave(int seat)
+    {
+        Forget(seat);
+        lock (_gate) _freeSeats.Push(seat);
+    }
+
+    /// <summary>Notes that the client of a watch no longer holds any value.</summary>
+    public void Forget(int seat)
+    {
+        lock (_gate)
+            foreach (var (key, holders) in _keys)
+            {
+                if (!holders.Has(seat)) continue;
+                holders.Seats[seat] = false;
+                if (--holders.Count == 0) Drop(key);
+            }
+    }
+
+    public bool IsHeldBy(int seat, Key key, ValuePrint value)
+    {
+        lock (_gate) return HoldersOf(key, value)?.Has(seat) == true;
+    }
+
+    public bool IsHeldByAll(Key key, ValuePrint value)
+    {
+        lock (_gate) return HoldersOf(key, value)?.Count == _seats - _freeSeats.Count;
+    }
+
+    /// <summary>Notes a chosen entry that a watch is about to deliver.</summary>
+    /// <returns>False if the entry is a renewal: the watch holds its value already.</returns>
+    public bool TryAdd(int seat, Key key, Entry entry)
+    {
+        var print = PrintOf(key, entry);
+        lock (_gate)
+        {
+            var holders = HoldersOf(key, print);
+            if (holders is null)
+            {
+                // Whoever holds the previous value must be sent the next one, even if that is the same again.
+                Drop(key);
+                if (print is not { } value || _keys.Count >= MaxKeys) return true;
+                _keys[key] = holders = new(value);
+            }
+            holders.Revision = entry.Revision;
+            if (holders.Has(seat)) return false;
+            Seat(seat, key, holders);
+            return true;
+        }
+    }
+
+    /// <summary>Hashes a revision once for all watches, and outside the lock: a value may have 1 MiB.</summary>
+    private ValuePrint? PrintOf(Key key, Entry entry)
+    {
+        lock (_gate)
+            if (_keys.TryGetValue(key, out var known) && known.IsOf(entry))
+                return known.Value;
+        return ValuePrint.Of(entry);
+    }
+
+    private Holders? HoldersOf(Key key, ValuePrint? value) =>
+        _keys.TryGetValue(key, out var holders) && holders.Value == value ? holders : null;
+
+    private void Seat(int seat, Key key, Holders holders)
+    {
+        holders.Seats.Length = _seats;
+        holders.Seats[seat] = true;
+        holders.Count++;
+        var bytes = BytesPerKey + (sizeof(char) * (key.Text.Length + holders.Value.ContentType.Length)) + (_seats / 8);
+        var used = budget.Add(bytes - holders.Bytes);
+        holders.Bytes = bytes;
+        if (used > MaxBytes) Drop(key);
+    }
+
+    private void Drop(Key key)
+    {
+        if (_keys.Remove(key, out var holders)) budget.Add(-holders.Bytes);
+    }
+
+    /// <summary>The bytes that all audiences of a node use.</summary>
+    internal sealed class Budget
+    {
+        private long _bytes;
+
+        /// <returns>The new total.</returns>
+        public long Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
+    }
+
+    /// <summary>The watches that hold one value of a key.</summary>
+    private sealed class Holders(ValuePrint value)
+    {
+        public ValuePrint Value => value;
+
+        public BitArray Seats { get; } = new(0);
+
+        public int Count { get; set; }
+
+        /// <summary>A revision that has this value.</summary>
+        public long Revision { get; set; }
+
+        public int Bytes { get; set; }
+
+        public bool Has(int seat) => seat < Seats.Length && Seats[seat];
+
+        public bool IsOf(Entry entry) => !entry.IsTombstone && entry.Revision == Revision && entry.Epoch == value.Epoch;
+    }
+}
+
+/// <summary>Identifies a value without keeping its bytes.</summary>
+/// <param name="Epoch">The clear epoch: a value that is written again after a clear is no renewal.</param>
+/// <param name="Digest">The SHA-256 of the bytes.</param>
+internal readonly record struct ValuePrint(long Epoch, string ContentType, (UInt128 Low, UInt128 High) Digest)
+{
+    /// <returns>Null if there is no value.</returns>
+    public static ValuePrint? Of(Entry? entry)
+    {
+        if (entry is not { IsTombstone: false, Value: { } value }) return null;
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(value.Bytes.Span, hash);
+        var low = BinaryPrimitives.ReadUInt128LittleEndian(hash);
+        var high = BinaryPrimitives.ReadUInt128LittleEndian(hash[(hash.Length / 2)..]);
+        return new(entry.Epoch, value.ContentType, (low, high));
+    }
+}

@@ -1,0 +1,28 @@
+namespace OrleansKv.Replication.Watching;
+
+/// <summary>The changes that concern a watch. Watches with equal interests form one <see cref="Audience"/>.</summary>
+internal sealed record Interest(string Prefix, SkippedPuts Skipped)
+{
+    public bool IsOfApplication { get; } = Applications.Contain(Prefix);
+
+    public static Interest Of(WatchQuery query) => new(query.Prefix, query switch
+    {
+        { IgnoresPuts: true } => SkippedPuts.All,
+        { SkipRenewals: true } => SkippedPuts.Renewals,
+        _ => SkippedPuts.None,
+    });
+
+    /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
+    public bool Covers(Key key) =>
+        key.Text.StartsWith(Prefix, StringComparison.Ordinal) && (IsOfApplication || !key.IsSystem);
+}
+
+/// <summary>The puts that do not wake a watch.</summary>
+internal enum SkippedPuts
+{
+    None,
+
+    /// <summary>Puts of the value that the watch delivered last for the key.</summary>
+    Renewals,
+    All,
+}
