@@ -17,6 +17,8 @@ usage() {
   size [--sets small,large,json]       a new node, backup, restore and counts: --many-keys, ten times as many, and a
        [--baseline CLONE]              fifth with 20 kB each; beside etcd and a built clone of another version. It needs
        [--patience SECONDS]            30 GB of disk, and abandons a step after 1,800 s
+  fleet                                up to 10,000 watchers (a hundredth of --many-keys), a start together,
+                                       registration and a contended lock, beside etcd; it needs ulimit -Hn 20000
   resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
   txn                                  transactions and a watch beside etcd's; slow syncs need cc and strace
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
@@ -116,8 +118,8 @@ if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
-# A service would not be set up like that, so its part keeps the runtime's defaults.
-if [[ " ${arguments[*]:-} " != *" service "* ]]; then
+# A service would not be set up like that, so its parts keep the runtime's defaults.
+if [[ ! " ${arguments[*]:-} " =~ " service "|" fleet " ]]; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
 exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \

@@ -17,6 +17,9 @@ internal sealed record Options
     /// <summary>Measures the Redis port, beside systems of its own choice. Runs only when it is named.</summary>
     public const string Resp = "resp";
 
+    /// <summary>Measures thousands of mostly idle clients, beside etcd's gRPC. Runs only when it is named.</summary>
+    public const string Fleet = "fleet";
+
     /// <summary>Measures this store from its start. Runs only when it is named.</summary>
     public const string Cold = "cold";
 
@@ -105,7 +108,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold or Bulk or Size or Txn or DotNet or Service
+            if (word is Soak or Lists or Fleet or Resp or Cold or Bulk or Size or Txn or DotNet or Service
                 || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);

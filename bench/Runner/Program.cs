@@ -19,6 +19,7 @@ try
     foreach (var (name, value) in machine) Console.WriteLine($"{name}: {value}");
     if (options.Has(Options.Service)) await ServicePart.RunAsync(options);
     if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
+    if (options.Has(Options.Fleet)) await FleetPart.RunAsync(options);
     if (options.Has(Options.Resp)) await RespPart.RunAsync(options);
     if (options.Has(Options.Txn)) await TransactionsPart.RunAsync(options);
     if (options.Has(Options.DotNet)) await ClientPart.RunAsync(options);

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;
@@ -32,7 +33,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task Changes_that_a_slow_store_cannot_take_are_refused_and_leave_room_for_reads()
+    public async Task Changes_that_a_slow_store_cannot_take_are_refused_and_leave_room_for_reads_and_small_ones()
     {
         await using var node = await StartAsync(_store, limits => limits.MaxRequests = 12);
         var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -40,27 +41,29 @@ public sealed class AdmissionTests
         var big = new string('x', 1024 * 1024);
         var first = Enumerable.Range(0, 8).Select(i => PutAsync(node, $"/k{i}", big)).ToList();
         await Poll.UntilAsync("eight changes have begun", () => _store.Begun == 8);
-        for (var i = 0; i < 20; i++) (await PutAsync(node, "/k", "x")).IsProblem(503, "overloaded");
+        for (var i = 0; i < 5; i++) (await PutAsync(node, "/k", big)).IsProblem(503, "overloaded");
         (await node.SendAsync("GET", "/k")).Is(404);
         Assert.Equal(8, _store.Begun);
+        first.Add(PutAsync(node, "/small", "x"));
+        await Poll.UntilAsync("the small change has begun", () => _store.Begun == 9);
         resumed.SetResult();
         Assert.All(await Task.WhenAll(first), answer => answer.Is(201));
         (await PutAsync(node, "/k", "x")).Is(201);
     }
 
     [Fact, Tier(2)]
-    public async Task One_listing_too_many_is_refused()
+    public async Task A_burst_of_listings_waits_for_the_slots()
     {
-        await using var node = await StartAsync(_store, _ => { });
+        const int burst = 3 * EngineLimits.ParallelLists;
+        await using var node = await Node.StartAsync(_store, new FixedView(), new FakeTimeProvider(), _ => { });
         var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _store.Resumed = resumed.Task;
-        for (var i = 0; i <= EngineLimits.ParallelLists; i++) _store.Pages.Enqueue(new([], null));
-        var first = Enumerable.Range(0, EngineLimits.ParallelLists).Select(_ => ListAsync()).ToList();
-        await Poll.UntilAsync("all have begun", () => _store.Begun == EngineLimits.ParallelLists);
-        (await ListAsync()).IsProblem(503, "overloaded");
+        for (var i = 0; i < burst; i++) _store.Pages.Enqueue(new([], null));
+        var all = Enumerable.Range(0, burst).Select(_ => ListAsync()).ToList();
+        await Poll.UntilAsync("all have arrived", () => node.Engine.Admission.Served == burst);
+        await Poll.UntilAsync("the slots are taken", () => _store.Begun == EngineLimits.ParallelLists);
         resumed.SetResult();
-        Assert.All(await Task.WhenAll(first), answer => answer.Is(200));
-        (await ListAsync()).Is(200);
+        Assert.All(await Task.WhenAll(all), answer => answer.Is(200));
 
         Task<Answer> ListAsync() => node.SendAsync("GET", "/_/keys");
     }

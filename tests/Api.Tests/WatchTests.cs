@@ -92,6 +92,12 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal(": heartbeat\nid: t\n\n", await AllAsync("/_/watch"));
     }
 
+    [Theory]
+    [InlineData("skipRenewals=maybe")]
+    [InlineData("skipRenewals=true&history=true")]
+    public async Task Skipping_renewals_is_a_flag_that_a_watch_of_histories_cannot_have(string query) =>
+        (await _node.SendAsync("GET", $"/_/watch?{query}")).IsProblem(400, "bad-request");
+
     [Fact]
     public async Task The_answer_is_a_stream_that_must_not_be_cached()
     {

@@ -77,6 +77,24 @@ public class Watches
     }
 
     [Fact]
+    public async Task Skipping_renewals_is_asked_of_the_node_and_is_wrong_usage_with_histories()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        Put(cluster, "a", "1");
+        var isAsked = false;
+        cluster.A.Fault = context =>
+        {
+            if (context.Request.Query["skipRenewals"] == "true") isAsked = true;
+            return Task.FromResult(false);
+        };
+        Assert.Equal(0, await cluster.Terminal().RunAsync("watch", "--skip-renewals", "--snapshot", "--count", "1"));
+        Assert.True(isAsked);
+        var refused = cluster.Terminal();
+        Assert.Equal(1, await refused.RunAsync("watch", "--skip-renewals", "--history"));
+        Assert.Contains("choose one", refused.Error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_requested_snapshot_is_delivered_first()
     {
         await using var cluster = await FakeCluster.StartAsync();

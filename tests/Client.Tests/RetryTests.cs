@@ -171,6 +171,28 @@ public sealed class RetryTests
         Assert.True(_net.Sent[1].At >= TimeSpan.FromSeconds(2));
     }
 
+    [Theory]
+    [InlineData(10, 3)]
+    [InlineData(3, 2.5)]
+    public void Clients_spread_out_after_a_Retry_After_as_far_as_their_deadline_allows(int left, double latest)
+    {
+        var random = new Random(1);
+        var pauses = Enumerable.Range(0, 100)
+            .Select(_ => RetryPolicy.WithJitter(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(left), random)).ToList();
+        Assert.InRange(pauses.Min().TotalSeconds, 2, 2.1);
+        Assert.InRange(pauses.Max().TotalSeconds, latest - 0.1, latest);
+    }
+
+    [Fact]
+    public async Task A_refused_watch_tries_the_other_node_and_returns_only_after_the_Retry_After()
+    {
+        using var client = _net.Then(503, "Retry-After", "20").Then(503).Then(403).Client(nodes: 2);
+        await Assert.ThrowsAsync<RequestRefusedException>(
+            () => _net.RunAsync(client.WatchAsync().FirstAsync().AsTask()));
+        Assert.Equal(["a", "b", "a"], _net.Sent.Select(sent => sent.Host));
+        Assert.Equal([false, false, true], _net.Sent.Select(sent => sent.At >= TimeSpan.FromSeconds(20)));
+    }
+
     [Fact]
     public async Task A_Retry_After_may_be_a_date()
     {

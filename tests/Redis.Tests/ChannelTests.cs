@@ -80,6 +80,34 @@ public sealed class ChannelTests : RespTest
     }
 
     [Fact]
+    public async Task A_connection_chooses_whether_its_later_subscriptions_skip_renewals()
+    {
+        var client = await ConnectAsync();
+        Assert.StartsWith("-ERR use CLIENT SKIP-RENEWALS ON", await client.AskAsync("CLIENT SKIP-RENEWALS yes"));
+        Assert.Equal("+OK", await client.AskAsync("CLIENT skip-renewals on"));
+        foreach (var skips in new[] { true, false })
+        {
+            Watch.Tell(new(WatchKind.Ready, "t"));
+            await client.AskAsync("PSUBSCRIBE __keyspace@0__:a*");
+            Assert.Equal(skips, Watch.LastQuery!.SkipRenewals);
+            await client.AskAsync("RESET");
+        }
+    }
+
+    [Theory]
+    [InlineData("SUBSCRIBE __keyevent@0__:expired", false)]
+    [InlineData("PSUBSCRIBE __keyevent@*__:del", false)]
+    [InlineData("SUBSCRIBE __keyevent@0__:set", true)]
+    [InlineData("PSUBSCRIBE __key*__:expired", true)]
+    public async Task Puts_wake_only_a_subscription_that_can_report_them(string command, bool isWoken)
+    {
+        var client = await ConnectAsync();
+        Watch.Tell(new(WatchKind.Ready, "t"));
+        await client.AskAsync(command);
+        Assert.Equal(isWoken, Watch.LastQuery == new WatchQuery(""));
+    }
+
+    [Fact]
     public async Task A_sentinel_names_another_node_lists_the_others_and_announces_a_switch()
     {
         const string ask = "SENTINEL GET-MASTER-ADDR-BY-NAME orleanskv";

@@ -100,7 +100,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
 
     private async Task<CandidatePage?> ReadPageAsync(KeySelection keys)
     {
-        if (await context.Lister.Scan.NextPresentAsync(keys, SnapshotPage, SnapshotBytes) is not { } page) return null;
+        if (await context.Lister.Pages.ReadAsync(keys, SnapshotPage, SnapshotBytes) is not { } page) return null;
         cursor.StaleUpTo = context.Reads.Ticket;
         var kept = page.Keys
             .Select(key => key.Chosen?.Bytes > FeedFollower.SmallEntry ? key with { Chosen = null } : key);

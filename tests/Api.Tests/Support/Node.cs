@@ -23,6 +23,8 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Has a place for every request that the node is done with, whatever became of it.</summary>
     public SemaphoreSlim Ended { get; } = new(0);
 
+    public StoreEngine Engine => _app.Services.GetRequiredService<StoreEngine>();
+
     public Uri Address => new(_app.Urls.First());
 
     public static async Task<Node> StartAsync(

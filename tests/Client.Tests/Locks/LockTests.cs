@@ -51,6 +51,35 @@ public sealed class LockTests
     });
 
     [Fact]
+    public Task A_waiter_behind_others_sends_one_request_in_six_seconds() => World.RunAsync(async world =>
+    {
+        await world.Join("holder").AcquireAsync();
+        for (var i = 0; i < 20; i++) _ = world.Join($"{i}").AcquireAsync();
+        await world.PassAsync(1);
+        world.Requests = 0;
+        await world.PassAsync(60);
+        // The holder and the first waiter send about 50.
+        Assert.InRange(world.Requests, 19 * 10, (19 * 10) + 60);
+        Assert.Equal(20, world.List("locks/job/waiter-").Count);
+    });
+
+    [Fact]
+    public Task A_waiter_without_a_watch_notices_that_the_one_ahead_has_left() => World.RunAsync(async world =>
+    {
+        var lease = await world.Join("a").AcquireAsync();
+        var ahead = world.Join("b").AcquireAsync();
+        await world.PassAsync(0.1);
+        var blind = world.Join("c");
+        blind.WatchDelay = Trip.Never;
+        var waiting = blind.AcquireAsync();
+        await world.PassAsync(0.1);
+        await lease.DisposeAsync();
+        await (await ahead).DisposeAsync();
+        await (await waiting).DisposeAsync();
+        Assert.InRange(world.Now.TotalSeconds, 0.2, 7.3);
+    });
+
+    [Fact]
     public Task A_holder_that_acquires_again_queues_behind_the_waiters() => World.RunAsync(async world =>
     {
         var a = world.Join("a");

@@ -87,6 +87,7 @@ internal static class KnobRun
         {
             ["mixed"] = ShellRun.Check,
             ["retries"] = RetryRun.Check,
+            ["fleet"] = FleetRun.Check,
             ["histories"] = HistoryRun.Check,
             ["watched-histories"] = seed => HistoryRun.CheckTheme(seed, HistoryRun.Watched),
             ["full-histories"] = seed => HistoryRun.CheckTheme(seed, HistoryRun.Full),

@@ -63,6 +63,13 @@ internal static class Knobs
         Size(typeof(ChangeFeed), "Capacity", 2, 8),
         Size(typeof(ChangeFeed), "Page", 1, 3),
         Size(typeof(ChangeFeed), "WatcherPage", 1, 3),
+        Size(typeof(BacklogPages), "Page", 1, 3),
+        Size(typeof(BacklogPages), "MaxBytes", 50, 500),
+        Size(typeof(BacklogPages), "IdleTicks", 1, 2),
+        Size(typeof(WatcherTurns), "Batch", 1, 2),
+        Size(typeof(Audience), "MaxUnscreened", 1, 2),
+        Size(typeof(DeliveredValues), "MaxKeys", 1, 2),
+        Size(typeof(DeliveredValues), "MaxBytes", 300, 900),
         Size(typeof(CoalescedReads), "MaxKept", 1, 2),
         Size(typeof(DeliveredRevisions), "Capacity", 1, 2),
         Size(typeof(RevisionTrail), "Generation", 1, 2),
@@ -71,6 +78,7 @@ internal static class Knobs
         Size(typeof(PeerFeeds), "MaxRequests", 1, 1),
 
         // Listings
+        Size(typeof(SharedPages), "MaxWait", 1, 2),
         Size(typeof(DeletedRuns), "LongestRun", 2, 2),
         Size(typeof(DeletedRuns), "MaxRuns", 1, 4),
         Size(typeof(DeletedRuns), "MaxKeys", 1, 1),

@@ -22,6 +22,7 @@ internal static class ReplicationMutants
         .. GroupMutants.All,
         .. HistoryMutants.All,
         .. GrainMutants.All,
+        .. FleetMutants.All,
         .. WatchMutants.All,
         .. AgingMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",

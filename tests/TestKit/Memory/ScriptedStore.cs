@@ -45,7 +45,7 @@ public sealed class ScriptedStore : IKeyValueStore
     public async ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
     {
         await BeginAsync();
-        return Pages.Dequeue();
+        lock (Pages) return Pages.Dequeue();
     }
 
     private Task BeginAsync()

@@ -28,6 +28,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
     internal QuorumScan Scan { get; } = new(cluster);
 
+    internal SharedPages Pages => field ??= new(cluster.Time, Scan.NextPresentAsync);
+
     /// <summary>
     /// A page ends early rather than late: if it takes half the time of an operation it may be short or even empty,
     /// and where values are large it holds <see cref="Limits.PageBytes"/> and little more. Its cursor says where to
@@ -56,7 +58,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// <summary>Where the digests of a count differ, a page of keys is named; then the digests grow again.</summary>
     private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
-        if (!page.IsCount) return await Scan.NextPresentAsync(keys, values, PeerRequest.Page.MaxBytesOfValues);
+        if (!page.IsCount) return await Pages.ReadAsync(keys, values, PeerRequest.Page.MaxBytesOfValues);
         var counted = await Scan.TryCountAsync(keys, page.Digested);
         page.Digested = Math.Clamp(4 * (counted?.Counted ?? 0), Limits.PageKeys, PeerRequest.Count.MaxValues);
         return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);
