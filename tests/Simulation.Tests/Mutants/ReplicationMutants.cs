@@ -23,6 +23,7 @@ internal static class ReplicationMutants
         .. HistoryMutants.All,
         .. SlownessMutants.All,
         .. GrainMutants.All,
+        .. FleetMutants.All,
         .. WatchMutants.All,
         .. AgingMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",
