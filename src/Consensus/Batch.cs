@@ -95,7 +95,7 @@ public sealed class Batch
         var (result, after) = proposal switch
         {
             { WaitsFor: { } held } when held == Entry.Lock => (Waits, null),
-            { Change.LiftsTo: > 0 and var floor } => Lift(floor),
+            { Change.TombstoneFloor: > 0 and var floor } => RaiseTombstone(floor),
             { Change: { } change } => Decide(proposal, change),
             { Step: LockStep.Take take } => Take(take),
             { Step: LockStep.Release release } => Release(release),
@@ -128,7 +128,7 @@ public sealed class Batch
     }
 
     /// <summary>The tombstone keeps its ids, so retries are still recognized (rule R116).</summary>
-    private (WriteResult Result, Entry? After) Lift(long floor) =>
+    private (WriteResult Result, Entry? After) RaiseTombstone(long floor) =>
         Entry.Revision >= floor ? (Unaltered, null)
         : Entry.Lock is not null ? (Waits, null)
         : !Entry.IsTombstone ? (Unaltered, null)
@@ -172,7 +172,7 @@ public sealed class Batch
             return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
         if (Dropped(change) is { } earlier) return (earlier, null);
-        if (Entry.Lock is not null) return (change.IsGuest ? AskOwner : Waits, null);
+        if (Entry.Lock is not null) return (change.BypassesOwner ? AskOwner : Waits, null);
         if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
         // The time may have stepped while the retry waited here, so its node has to look it up again (rule R148).
         if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);

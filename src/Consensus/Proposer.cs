@@ -404,7 +404,7 @@ public sealed class Proposer(
         // accept. After a clear, a message that was delivered twice could be refused although it was stored.
         if (_phase == Phase.Accepting && _refusals == _tally.Answers && !_isCleared)
             (_refused, _tally) = (new(_round, _batch!, _tally), new(_tally.Quorum));
-        if (_isContested) EndGuests();
+        if (_isContested) YieldToOwner();
         DropTerm();
         OfferToWaiting();
         (_batch, _accepting, _replaced) = (null, null, null);
@@ -503,8 +503,8 @@ public sealed class Proposer(
         End(one => one.Step is LockStep.Take take && ends(one, take.Lock), result);
 
     /// <summary>A busy owner would take the key back every time, before a guest has finished (rule R110).</summary>
-    private void EndGuests() => End(
-        one => one.Change is { IsGuest: true },
+    private void YieldToOwner() => End(
+        one => one.Change is { BypassesOwner: true },
         guest => guest.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);
 
     private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)

@@ -3,7 +3,8 @@ using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Grains;
 
@@ -21,11 +22,11 @@ internal sealed class GrainCalls(
 
     public NodeSet ActiveSilos => nodes.Nodes;
 
-    public void Propose(KeyHome home, ProposerCall proposal) =>
-        Send(home.Key, home.Grain, proposal, static (grain, proposal) => grain.Propose(new(proposal)));
+    public void Propose(ActiveKey activeKey, ProposerCall proposal) =>
+        Send(activeKey.Key, activeKey.Grain, proposal, static (grain, proposal) => grain.Propose(new(proposal)));
 
-    public void Read(KeyHome home, IGrainRead read) =>
-        Send(home.Key, home.Grain, read, static (grain, read) => grain.Read(new(read)));
+    public void Read(ActiveKey activeKey, IGrainRead read) =>
+        Send(activeKey.Key, activeKey.Grain, read, static (grain, read) => grain.Read(new(read)));
 
     public void Activate(Key key) => Send(key, null, key, static (grain, _) => grain.Activate());
 

@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Grains;
 
@@ -8,11 +9,11 @@ namespace OrleansKv.Grains;
 [Alias("OrleansKv.LocalKey")]
 internal interface ILocalKeyGrain : IGrainWithStringKey
 {
-    /// <inheritdoc cref="KeyHome.Propose"/>
+    /// <inheritdoc cref="ActiveKey.Propose"/>
     [Alias("Propose")]
     void Propose(Local<ProposerCall> proposal);
 
-    /// <inheritdoc cref="KeyHome.Read"/>
+    /// <inheritdoc cref="ActiveKey.Read"/>
     [Alias("Read")]
     void Read(Local<IGrainRead> read);
 

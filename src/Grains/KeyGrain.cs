@@ -4,7 +4,8 @@ using Orleans.Runtime;
 using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Grains;
 
@@ -19,12 +20,12 @@ namespace OrleansKv.Grains;
 internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFactory grains)
     : Grain, IKeyGrain, ILocalKeyGrain, IKeyActivation, IDisposable
 {
-    private KeyHome? _home;
+    private ActiveKey? _activeKey;
 
     /// <summary>Saves the node a new reference for each call.</summary>
     public ILocalKeyGrain Reference => field ??= this.AsReference<ILocalKeyGrain>();
 
-    private KeyHome Home => _home ?? throw new InvalidOperationException("The grain is not active.");
+    private ActiveKey ActiveKey => _activeKey ?? throw new InvalidOperationException("The grain is not active.");
 
     public bool IsOf(IGrainFactory silo) => grains == silo;
 
@@ -32,7 +33,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     {
         var text = this.GetPrimaryKeyString();
         if (!Applications.IsStoredKey(text) || !Key.TryCreateAny(text, out var key, out _)) key = Key.Existing(text);
-        _home = host.Proposers.Cache.Attach(key, this);
+        _activeKey = host.Proposers.Cache.Attach(key, this);
         return Task.CompletedTask;
     }
 
@@ -45,19 +46,19 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
 
     public void Dispose()
     {
-        if (_home is not null) host.Proposers.Cache.Detach(_home, this);
+        if (_activeKey is not null) host.Proposers.Cache.Detach(_activeKey, this);
     }
 
     /// <summary>Begins an operation. If the key belongs to another node, the activation then ends.</summary>
     public void Propose(Local<ProposerCall> proposal)
     {
-        if (proposal.Value is { } call) Home.Propose(call);
-        if (host.Owners.OwnerOf(Home.Key) != host.Cluster.Self) DeactivateOnIdle();
+        if (proposal.Value is { } call) ActiveKey.Propose(call);
+        if (host.Owners.OwnerOf(ActiveKey.Key) != host.Cluster.Self) DeactivateOnIdle();
     }
 
     public void Read(Local<IGrainRead> read)
     {
-        if (read.Value is { } get) Home.Read(get);
+        if (read.Value is { } get) ActiveKey.Read(get);
     }
 
     public void Activate()
@@ -66,15 +67,15 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
 
     /// <summary>A client's call passes the engine like every other, and returns here if this is the owner.</summary>
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetAsync(engine, Home.Key.Text, cancellationToken);
+        ClientCalls.GetAsync(engine, ActiveKey.Key.Text, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetHistoryAsync(engine, Home.Key.Text, cancellationToken);
+        ClientCalls.GetHistoryAsync(engine, ActiveKey.Key.Text, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken) =>
-        ClientCalls.ChangeAsync(engine, Home.Key.Text, change, cancellationToken);
+        ClientCalls.ChangeAsync(engine, ActiveKey.Key.Text, change, cancellationToken);
 
     /// <summary>An activation in progress holds its own lock, and must not take that of another.</summary>
     void IKeyActivation.Evict() =>

@@ -1,5 +1,5 @@
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication;

@@ -2,6 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -52,7 +53,7 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.GrainRead get) operations.Reads.Answer(get, reply);
         else if (request is PeerRequest.Ping) reply(Pong());
         else if (request is PeerRequest.News announced) Answer(announced, reply);
-        else if (request is PeerRequest.ForOwner forward) _ = operations.Forwarded.AnswerAsync(forward, reply);
+        else if (request is PeerRequest.ForOwner forward) _ = operations.OwnerServer.AnswerAsync(forward, reply);
         else if (request is PeerRequest.ChangeVoters change) _ = AnswerAsync(change, reply);
         else if (request is PeerRequest.Drain drain) _ = AnswerAsync(drain, reply);
         else if (request is PeerRequest.Message message) _ = operations.Messages.AnswerAsync(message, reply);

@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;

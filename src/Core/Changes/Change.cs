@@ -71,7 +71,7 @@ public sealed partial record Change
     internal long AbsentUpTo { get; init; }
 
     /// <summary>Its node does not own the key, and leaves the change to the owner if it meets another (R110).</summary>
-    internal bool IsGuest { get; init; }
+    internal bool BypassesOwner { get; init; }
 
     /// <summary>Whether another attempt of it may have been applied, as its client or the retry log says.</summary>
     internal bool IsRetry => !FirstSentAfter.IsNone;
@@ -85,7 +85,7 @@ public sealed partial record Change
     /// <summary>
     /// If not 0, it only raises the revision of a tombstone to this number (rule R116). It is never forwarded.
     /// </summary>
-    internal long LiftsTo { get; init; }
+    internal long TombstoneFloor { get; init; }
 
     /// <summary>The policy of its key, which the node that proposes it sets (rule R131); null: not looked up.</summary>
     internal HistoryRule? Policy { get; init; }

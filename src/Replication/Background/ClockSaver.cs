@@ -1,5 +1,5 @@
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Background;
 

@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;

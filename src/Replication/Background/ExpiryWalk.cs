@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Background;

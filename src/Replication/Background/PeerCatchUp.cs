@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;

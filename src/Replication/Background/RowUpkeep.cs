@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

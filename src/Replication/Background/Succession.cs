@@ -2,7 +2,8 @@ using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 

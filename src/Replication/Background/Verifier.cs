@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

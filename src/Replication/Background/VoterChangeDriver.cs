@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Background;

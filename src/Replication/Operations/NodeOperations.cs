@@ -1,3 +1,10 @@
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Histories;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Operations.Snapshots;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -11,14 +18,14 @@ internal sealed class NodeOperations
     {
         Quorum = quorum;
         Owners = owners;
-        Forwarding = new(cluster, owners, quorum, links, new(replica), replica.Rows);
-        Forwarded = new(cluster, quorum);
-        Dispatches = new(cluster, owners, Forwarding);
-        Reads = new(cluster, owners, quorum.Proposers, quorum, Forwarding);
-        Transactions = new(cluster, replica, Forwarding, quorum, Dispatches);
+        OwnerClient = new(cluster, owners, quorum, links, new(replica), replica.Rows);
+        OwnerServer = new(cluster, quorum);
+        Dispatcher = new(cluster, owners, OwnerClient);
+        Reads = new(cluster, owners, quorum.Proposers, quorum, OwnerClient);
+        Transactions = new(cluster, replica, OwnerClient, quorum, Dispatcher);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
-        Histories = new(cluster, quorum, Forwarding, Reads, Lister.Scan);
+        Histories = new(cluster, quorum, OwnerClient, Reads, Lister.Scan);
         Snapshots = new(cluster, replica);
         Messages = new(cluster);
         Gate = new(cluster);
@@ -28,11 +35,11 @@ internal sealed class NodeOperations
 
     public KeyOwners Owners { get; }
 
-    public Forwarding Forwarding { get; }
+    public OwnerClient OwnerClient { get; }
 
-    public ForwardedOperations Forwarded { get; }
+    public OwnerServer OwnerServer { get; }
 
-    public ChangeDispatches Dispatches { get; }
+    public ChangeDispatcher Dispatcher { get; }
 
     public KeyReads Reads { get; }
 

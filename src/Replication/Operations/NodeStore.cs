@@ -1,5 +1,9 @@
 using OrleansKv.Backups;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
@@ -7,7 +11,7 @@ namespace OrleansKv.Replication.Operations;
 
 /// <summary>
 /// The store as served by one node, to every door: it gives each call its deadline, and measures it. A change continues
-/// in <see cref="ChangeDispatches"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md follows both
+/// in <see cref="ChangeDispatcher"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md follows both
 /// through the files.
 /// </summary>
 public sealed class NodeStore : INodeStore
@@ -57,7 +61,7 @@ public sealed class NodeStore : INodeStore
             if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
             if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
-            return result = await _parts.Dispatches.RunAsync(key, change, end).WaitAsync(cancellationToken);
+            return result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
         }
         finally
         {
@@ -70,7 +74,7 @@ public sealed class NodeStore : INodeStore
     {
         if (_gate.WriteRefusal is not null) return;
         var dated = await _cluster.DateRetriesAsync(changes, _cluster.Clock.Deadline);
-        await _parts.Dispatches.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
+        await _parts.Dispatcher.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
     }
 
     public async ValueTask<WriteResult> TransactAsync(

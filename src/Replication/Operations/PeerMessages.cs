@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;

@@ -1,3 +1,7 @@
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Maintenance;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

@@ -1,5 +1,7 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Watching;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

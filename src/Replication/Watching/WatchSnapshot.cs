@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Watching;
@@ -71,7 +73,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
     {
         ProvenEntry? visible;
-        while ((visible = await ForeignExecutions.VisibleAsync(
+        while ((visible = await LockResolver.VisibleAsync(
             context.Cluster, key, locked, context.Cluster.Clock.Deadline, async () => new(await ReadAsync()))) is null)
             await context.PauseAsync(cancellation);
         if (visible.Entry?.Revision == locked.Revision) return locked;

@@ -8,7 +8,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Options;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Silo;
 using OrleansKv.Storage;
 using OrleansKv.TestingHost;

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;

@@ -11,7 +11,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Operations;
 
 /// <remarks>
-/// docs/internals/architecture.md, One put. <see cref="ChangeDispatchesTests"/> has owners that fail.
+/// docs/internals/architecture.md, One put. <see cref="ChangeDispatcherTests"/> has owners that fail.
 /// </remarks>
 public sealed class NodeStoreTests
 {
@@ -148,8 +148,8 @@ public sealed class NodeStoreTests
         var b = cluster["B"];
         var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
-        await b.Operations.Forwarded.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
-        await b.Operations.Forwarded.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
+        await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
+        await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);

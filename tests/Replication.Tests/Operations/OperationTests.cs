@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;

@@ -1,3 +1,5 @@
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 

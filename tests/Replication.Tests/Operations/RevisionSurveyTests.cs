@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;

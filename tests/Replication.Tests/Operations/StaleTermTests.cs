@@ -1,4 +1,5 @@
 using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Replication.Operations;
 

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 

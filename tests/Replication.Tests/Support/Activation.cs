@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Replication.Support;
 

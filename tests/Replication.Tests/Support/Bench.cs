@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Support;

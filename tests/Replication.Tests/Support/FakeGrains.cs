@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Replication.Support;
 
@@ -25,15 +26,15 @@ internal sealed class FakeGrains(string silos) : IKeyGrains
     /// <summary>The calls of <see cref="Propose"/>.</summary>
     public int Proposals => Volatile.Read(ref _proposals);
 
-    public void Propose(KeyHome home, ProposerCall proposal)
+    public void Propose(ActiveKey activeKey, ProposerCall proposal)
     {
         Interlocked.Increment(ref _proposals);
-        if (Works || proposal.Change is null) home.Propose(proposal);
+        if (Works || proposal.Change is null) activeKey.Propose(proposal);
         else if (!LosesCalls && proposal.TryBegin()) _ = AnswerAsync(proposal);
         if (proposal.Change is not null) First.TrySetResult(proposal);
     }
 
-    public void Read(KeyHome home, IGrainRead read) => home.Read(read);
+    public void Read(ActiveKey activeKey, IGrainRead read) => activeKey.Read(read);
 
     public void Activate(Key key)
     {

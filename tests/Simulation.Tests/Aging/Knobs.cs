@@ -1,6 +1,10 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Histories;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
@@ -54,7 +58,7 @@ internal static class Knobs
         Throttle(typeof(ShareTerm), "MaxUnsettled", 1, 2),
         Throttle(typeof(ShareTerm), "MaxClaims", 2, 8),
         Throttle(typeof(Ballot), "TermLength", 4, 16) with { Gate = "Seq % TermLength == TermLength - 1" },
-        Throttle(typeof(ChangeDispatches), "Reach", 4, 16),
+        Throttle(typeof(ChangeDispatcher), "Reach", 4, 16),
 
         // Queues
         Throttle(typeof(Replication.Replicas.Replica), "MaxBatch", 1, 3),

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Simulation.Aging;
 

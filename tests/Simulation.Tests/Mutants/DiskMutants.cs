@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Mutants;

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 
 namespace OrleansKv.Simulation.Mutants;
 
@@ -9,7 +10,7 @@ internal static class FenceMutants
     public static IEnumerable<Mutant> OfHosts =>
     [
         new("a change without an answer is simply sent again", 100, new Edit(
-            typeof(ChangeDispatches), "SettleAsync", "var closing =",
+            typeof(ChangeDispatcher), "SettleAsync", "var closing =",
             """
             if (!cluster.Clock.IsPast(deadline)) return (new FenceReport(0, fence.Epoch, default).ToResult(), failed);
             var closing =
@@ -23,7 +24,7 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("a fence is closed under a term that it admits", 300, new Edit(
-            typeof(ChangeDispatches), "SettleAsync", "doubt.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
+            typeof(ChangeDispatcher), "SettleAsync", "doubt.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
         {
             Theme = "owners",
         },
@@ -34,12 +35,12 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("a change is repeated although a clear took the ids", 300, new Edit(
-            typeof(ChangeDispatches), "JudgeAsync", "report.Epoch != fence.Epoch", "report.Epoch < 0"))
+            typeof(ChangeDispatcher), "JudgeAsync", "report.Epoch != fence.Epoch", "report.Epoch < 0"))
         {
             Theme = "owners-and-clears",
         },
         new("a change is repeated although its tombstone may be erased", 1000, new Edit(
-            typeof(ChangeDispatches), "JudgeAsync", ">= cluster.Timing.Grace", "< 0"))
+            typeof(ChangeDispatcher), "JudgeAsync", ">= cluster.Timing.Grace", "< 0"))
         {
             Theme = "owners-and-erasing",
         },

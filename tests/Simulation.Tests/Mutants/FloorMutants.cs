@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -14,13 +14,13 @@ internal static class FloorMutants
         Wrong("a raised floor is not sent to a node that returns", "ARaisedFloorFollowsANode",
             new(typeof(FloorRaise), "DeliverAsync", "+ cluster.Timing.Grace", "")),
         Wrong("a raised floor leaves tombstones below it", "ARaisedFloorLiftsTombstonesAndKeepsValues",
-            new(typeof(FloorRaise), "LiftAsync", "entry.Revision >= floor", "entry.Revision >= 0")),
+            new(typeof(FloorRaise), "RaiseTombstoneAsync", "entry.Revision >= floor", "entry.Revision >= 0")),
         Wrong("a raised floor lifts a locked tombstone", "ARaisedFloorWaitsForALock",
-            new(typeof(Batch), "Lift", "Entry.Lock is not null", "floor < 0")),
+            new(typeof(Batch), "RaiseTombstone", "Entry.Lock is not null", "floor < 0")),
         Wrong("a raised floor lifts a value", "ARaisedFloorWaitsForALock",
-            new(typeof(Batch), "Lift", "!Entry.IsTombstone", "floor < 0")),
+            new(typeof(Batch), "RaiseTombstone", "!Entry.IsTombstone", "floor < 0")),
         Wrong("a raised floor drops the ids of a tombstone", "ARaisedFloorKeepsIds",
-            new(typeof(Batch), "Lift", "{ Revision = floor }", "{ Revision = floor, Applied = [] }")),
+            new(typeof(Batch), "RaiseTombstone", "{ Revision = floor }", "{ Revision = floor, Applied = [] }")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -22,7 +23,7 @@ internal static class GrainMutants
         new(typeof(ReadTally), "JudgeOffer", "promised.Term <= ballot.Term", "promised.Seq >= 0");
 
     private static readonly Edit TrustsItsValue = new(
-        typeof(KeyHome), "Answer", "if (reply is Reply.ReadAnswer seen)",
+        typeof(ActiveKey), "Answer", "if (reply is Reply.ReadAnswer seen)",
         "if (_held.Entry is not null && _chosen is null) reply = _held; else if (reply is Reply.ReadAnswer seen)");
 
     public static IEnumerable<Mutant> All =>

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Snapshots;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;

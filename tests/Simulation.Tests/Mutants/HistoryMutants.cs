@@ -1,6 +1,10 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Histories;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Storage;

@@ -1,7 +1,10 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Simulation.Mutants;
 
@@ -68,7 +71,7 @@ internal static class ReplicationMutants
             typeof(Majority), "AskEachAsync", "new Tally(quorum)",
             "new Tally(Quorum.Of(NodeSet.Of(cluster.Self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
-            typeof(Replication.Operations.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
+            typeof(Replication.Operations.Reads.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
             "_tally = new(Quorum.Of(NodeSet.Of(cluster.Self), 0));")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",

@@ -1,6 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Simulation.Retries;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -82,7 +85,7 @@ internal static class RetryMutants
         Wrong("a full disk refuses the retry of a committed transaction", "AFullDiskAnswersRetries",
             new(typeof(Coordinator), "RunAsync", "WriteResult.InsufficientStorage or", "")),
         Wrong("a node without grains never turns to the owner", "TransactionsDoNotStarveAPut",
-            new(typeof(Forwarding), "ChangeAsync", "if (owner == cluster.Self)",
+            new(typeof(OwnerClient), "ChangeAsync", "if (owner == cluster.Self)",
                 "if (owners.ActiveSilos.IsEmpty || owner == cluster.Self)")),
         Wrong("a full disk refuses a release", "OneFullDiskTakesARelease",
             new(typeof(Replication.Replicas.Replica), "NeedsRoom", "row?.Entry?.Lock is not null ||", "")),

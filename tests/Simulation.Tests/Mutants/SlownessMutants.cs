@@ -1,5 +1,5 @@
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.SlowNodes;
 using OrleansKv.Simulation.Slowness;

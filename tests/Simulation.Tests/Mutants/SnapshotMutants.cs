@@ -1,4 +1,5 @@
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Snapshots;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Simulation.Mutants;

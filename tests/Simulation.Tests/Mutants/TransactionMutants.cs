@@ -1,6 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
@@ -12,13 +15,13 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class TransactionMutants
 {
     private static readonly Edit IgnoresLock = new(
-        typeof(ForeignExecutions), "VisibleAsync", "slot.IsOpen(execution)", "slot.Revision >= 0");
+        typeof(LockResolver), "VisibleAsync", "slot.IsOpen(execution)", "slot.Revision >= 0");
 
     private static readonly Edit DoesNotWait =
         new(typeof(Batch), "Decide", "Entry.Lock is not null", "Entry.Epoch < 0");
 
     private static readonly Edit CommitsAlways = new(
-        typeof(ForeignExecutions), "Decision", "Condition.At(execution.Revision)", "Condition.Always");
+        typeof(LockResolver), "Decision", "Condition.At(execution.Revision)", "Condition.Always");
 
     /// <summary>Mutants that show that the random runs and their checker notice damage, too.</summary>
     public static IEnumerable<Mutant> BySeeds =>
@@ -42,7 +45,7 @@ internal static class TransactionMutants
             new Edit(typeof(GroupExecution), "RunAsync", "entry.Epoch != _entries[0].Epoch", "entry.Epoch < 0")),
         Wrong("a commit has no condition", "AnAbortedAttemptCommitsNothing", CommitsAlways),
         Wrong("an abort deletes the slot, so that it can be erased", "AChangeWaitsForALock", new Edit(
-            typeof(ForeignExecutions), "Decision",
+            typeof(LockResolver), "Decision",
                 "Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision))",
             "record.Bytes.IsEmpty ? Change.Delete(cluster.Ids.Next()) : Change.Set(cluster.Ids.Next(), record)")),
         Wrong("a failed comparison is answered without a commit", "AFailedComparisonIsProven", new Edit(
@@ -70,8 +73,8 @@ internal static class TransactionMutants
             new Edit(typeof(SlotPool), "AdoptAsync", "entry.IsTombstone", "entry.Revision < 0")),
         Wrong("a change does not wait for a lock", "AChangeWaitsForALock", DoesNotWait),
         Wrong("a lock is released before its abort is chosen", "AChangeWaitsForALock",
-            new(typeof(ForeignExecutions), "EndLockAsync", "slot?.IsOpen(execution) is true &&", "key.IsSystem &&"),
-            new(typeof(ForeignExecutions), "EndLockAsync", "|| slot.IsOpen(execution)",
+            new(typeof(LockResolver), "EndLockAsync", "slot?.IsOpen(execution) is true &&", "key.IsSystem &&"),
+            new(typeof(LockResolver), "EndLockAsync", "|| slot.IsOpen(execution)",
                 "|| (slot.IsOpen(execution) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now >= end", "false"),
@@ -86,9 +89,9 @@ internal static class TransactionMutants
             new Edit(typeof(WatchSnapshot), "CaughtUpAsync", "Revision == locked.Revision", "Revision >= 0")),
         Wrong("a get ignores a lock", "AGetSeesThroughALock", IgnoresLock),
         Wrong("a get does not read the key again", "AGetReadsAgain",
-            new Edit(typeof(ForeignExecutions), "VisibleAsync", "await again()", "new(locked)")),
+            new Edit(typeof(LockResolver), "VisibleAsync", "await again()", "new(locked)")),
         Wrong("a get reads the slot at one replica", "AGetReadsTheSlotAtAMajority", new Edit(
-            typeof(ForeignExecutions), "ReadAsync",
+            typeof(LockResolver), "ReadAsync",
                 "await QuorumRead.RunAsync(cluster, execution.SlotKey, deadline) is { } read",
             """
             await cluster.Replicas.Links[0].AskAsync(new Request.Read(execution.SlotKey, 0, Ballot.None), cluster)

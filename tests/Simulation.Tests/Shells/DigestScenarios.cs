@@ -1,6 +1,6 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 

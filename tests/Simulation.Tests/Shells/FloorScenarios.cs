@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Transactions;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -90,7 +91,7 @@ internal static class GroupScenarios
         s.Release(holder, s.X, write);
         Expect(Attempt.ValueOf(2), waiting().Value, "what the next group finds");
 
-        Func<Entry> Lock(SlotExecution one) => s.Begin(s.B, async host => (await host.Operations.Forwarding.StepAsync(
+        Func<Entry> Lock(SlotExecution one) => s.Begin(s.B, async host => (await host.Operations.OwnerClient.StepAsync(
             s.X, new LockStep.Take(new(one, s.World.EarliestClock) { Span = Limits.BatchChanges }),
             host.Cluster.Clock.Deadline)).Entry!);
     }

@@ -1,5 +1,4 @@
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
 
 namespace OrleansKv.Simulation.Shells;
 

@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -32,9 +33,9 @@ internal sealed class ShellSilo : IKeyGrains
     /// <summary>For scenarios: the silos that this one takes for dead.</summary>
     public NodeSet Dead { get; set; }
 
-    public void Propose(KeyHome home, ProposerCall proposal) => Call(home.Key, grain => grain.Propose(proposal));
+    public void Propose(ActiveKey activeKey, ProposerCall proposal) => Call(activeKey.Key, grain => grain.Propose(proposal));
 
-    public void Read(KeyHome home, IGrainRead read) => Call(home.Key, grain =>
+    public void Read(ActiveKey activeKey, IGrainRead read) => Call(activeKey.Key, grain =>
     {
         _world.GrainReads++;
         grain.Read(read);
@@ -42,21 +43,21 @@ internal sealed class ShellSilo : IKeyGrains
 
     public void Activate(Key key) => Call(key, _ => { });
 
-    private void Call(Key key, Action<KeyHome> call)
+    private void Call(Key key, Action<ActiveKey> call)
     {
         var (dice, plan) = (_world.Dice, _world.Plan);
-        if (_world.IsCalm || !dice.Chance(plan.GrainFails)) _process.Schedule(0, () => call(HomeOf(key)));
-        else if (dice.Chance(0.5)) _process.Schedule(dice.Around(plan.Timing.Operation / 3), () => call(HomeOf(key)));
+        if (_world.IsCalm || !dice.Chance(plan.GrainFails)) _process.Schedule(0, () => call(ActiveKeyOf(key)));
+        else if (dice.Chance(0.5)) _process.Schedule(dice.Around(plan.Timing.Operation / 3), () => call(ActiveKeyOf(key)));
     }
 
-    private KeyHome HomeOf(Key key)
+    private ActiveKey ActiveKeyOf(Key key)
     {
         var (dice, plan) = (_world.Dice, _world.Plan);
         var isSecond = dice.Chance(plan.Duplicate);
         if (!_active.TryGetValue((key, isSecond), out var grain) || !grain.IsActive)
             grain = _active[(key, isSecond)] = new(_process, isSecond ? _duplicates : _host.Proposers.Cache, key);
         if (plan.GiveUp > 0 && dice.Chance(plan.GiveUp)) _process.Schedule(dice.Around(plan.ThinkTime), grain.End);
-        return grain.Home;
+        return grain.ActiveKey;
     }
 
     private void ChangeView()
@@ -76,15 +77,15 @@ internal sealed class ShellSilo : IKeyGrains
         public Activation(Process process, ProposerCache cache, Key key)
         {
             (_process, _cache) = (process, cache);
-            Home = cache.Attach(key, this);
+            ActiveKey = cache.Attach(key, this);
         }
 
-        public KeyHome Home { get; }
+        public ActiveKey ActiveKey { get; }
 
-        public bool IsActive => Home.Grain == this;
+        public bool IsActive => ActiveKey.Grain == this;
 
         public void Evict() => _process.Schedule(0, End);
 
-        public void End() => _cache.Detach(Home, this);
+        public void End() => _cache.Detach(ActiveKey, this);
     }
 }

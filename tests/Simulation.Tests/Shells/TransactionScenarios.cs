@@ -1,7 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Transactions;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -159,7 +161,7 @@ internal static class TransactionScenarios
     private static void AnUnknownOpeningIsRepeated(TransactionScript s)
     {
         var lease = s.Do(s.C, host =>
-            new SlotPool(host.Cluster, host.Operations.Forwarding, new LosesFirstChange(host.Proposers))
+            new SlotPool(host.Cluster, host.Operations.OwnerClient, new LosesFirstChange(host.Proposers))
                 .TakeAsync(host.Cluster.Clock.Deadline).AsTask());
         Expect(true, lease is not null, "the slot is open");
         var write = s.WriteOf(s.Lock(lease!.Execution, s.X), 1);
@@ -189,7 +191,7 @@ internal static class TransactionScenarios
         foreach (var waiter in new KeyLock[] { new(young, s.World.LatestClock + 1), new(old, s.World.LatestClock) })
         {
             s.Begin(s.A, host =>
-                host.Operations.Forwarding.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Clock.Deadline));
+                host.Operations.OwnerClient.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Clock.Deadline));
             s.Pass(10); // so the younger one arrives first
         }
         s.BeginPut(s.X, 2);
@@ -212,7 +214,7 @@ internal static class TransactionScenarios
         var waiting = s.Begin(s.World.Nodes.First(node => node.Id != owner), host =>
             host.Operations.Quorum.Operations.StepAsync(s.X, TakeFor(stray), host.Cluster.Clock.Deadline));
         s.Pass(10);
-        s.Begin(s.A, host => host.Operations.Forwarding.StepAsync(s.X, TakeFor(next), host.Cluster.Clock.Deadline));
+        s.Begin(s.A, host => host.Operations.OwnerClient.StepAsync(s.X, TakeFor(next), host.Cluster.Clock.Deadline));
         s.Pass(10);
         s.Release(holder, s.X, null);
         s.Open();
@@ -257,7 +259,7 @@ internal static class TransactionScenarios
         var (attempt, locked, write) = s.Committed(s.X, 1);
         s.Release(attempt, s.X, write);
         s.Open();
-        var shown = s.Do(s.A, host => ForeignExecutions.VisibleAsync(
+        var shown = s.Do(s.A, host => LockResolver.VisibleAsync(
             host.Cluster, s.X, locked, host.Cluster.Clock.Deadline,
             () => host.Operations.Quorum.TryReadEntryAsync(s.X)));
         Expect("1", TransactionHistory.TextOf(shown?.Entry?.Value), "what it shows");

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -165,7 +165,7 @@ internal sealed class TransactionScript
 
     /// <returns>Whether the commit was chosen.</returns>
     public bool Commit(SlotExecution attempt, Dictionary<Key, LockedWrite> record) =>
-        Propose(attempt, ForeignExecutions.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
+        Propose(attempt, LockResolver.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
             .Result is WriteResult.Committed;
 
     public bool Commit(SlotExecution attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
@@ -185,7 +185,7 @@ internal sealed class TransactionScript
     public Entry Chosen(Key key) => Step(key, null).Entry!;
 
     private Proposed Step(Key key, LockStep? step) =>
-        Do(B, host => host.Operations.Forwarding.StepAsync(key, step, host.Cluster.Clock.Deadline));
+        Do(B, host => host.Operations.OwnerClient.StepAsync(key, step, host.Cluster.Clock.Deadline));
 
     private Proposed Propose(SlotExecution attempt, Change change) =>
         Do(B, host => host.Proposers.ProposeAsync(attempt.SlotKey, change, host.Cluster.Clock.Deadline));

@@ -2,7 +2,7 @@ using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Transactions;
 
 namespace OrleansKv.TestKit.Memory;
 

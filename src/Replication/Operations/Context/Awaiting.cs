@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 public static class Awaiting
 {

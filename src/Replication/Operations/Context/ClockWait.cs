@@ -1,4 +1,4 @@
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>Waits until the time of the store is known.</summary>
 internal static class ClockWait

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>The parts that all operations of one process share. It only holds them.</summary>
 public sealed record ClusterContext

@@ -1,4 +1,4 @@
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>When an operation must end. It is valid in this process only: a peer is sent a time of day.</summary>
 /// <param name="Milliseconds">On <see cref="OperationClock.Now"/>.</param>

@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>For rounds that count by one quorum, whatever the configuration of the node is by then.</summary>
 internal sealed class FixedQuorum(ITermSource terms, INodeState node, Quorum quorum) : ITermSource, INodeState

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>The executions of transactions that this node has open, and how the earlier ones ended.</summary>
 internal sealed class OpenExecutions

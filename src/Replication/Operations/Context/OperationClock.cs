@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Clocks;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>Deadlines and pauses, in milliseconds on the monotonic clock of this process.</summary>
 public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)

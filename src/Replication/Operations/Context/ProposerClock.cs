@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>Answers the proposers of this node from what it has seen of the clocks.</summary>
 internal sealed class ProposerClock(RetryLogCopy retries, ClockAgreement agreement) : IProposerClock

@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Cluster;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>Why this node cannot carry out an operation. A reason that does not apply is null.</summary>
 public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.SlowNodes;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>The replicas that a round asks, and whether a majority of them is reachable.</summary>
 public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeState node, OperationClock clock)

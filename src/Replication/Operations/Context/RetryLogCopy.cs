@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
 /// This node's copy of the <see cref="RetryLog"/> (rules R104 to R107). While clients retry nothing, a change only

@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>Lets an operation wait for the rows that it is about to read from this node's replica.</summary>
 internal static class RowFetching

@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>The links that one quorum needs, out of those to all nodes of the cluster file.</summary>
 internal sealed class VoterLinks

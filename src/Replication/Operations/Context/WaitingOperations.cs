@@ -1,4 +1,4 @@
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
 /// Bounds what is waiting at all proposers of this process together, in number and bytes: each key has its own

@@ -1,6 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>
 /// Trims the revisions that the policies hide, without waiting for the background: a policy that keeps more would show

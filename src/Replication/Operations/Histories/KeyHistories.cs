@@ -1,11 +1,17 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Reads, lists and purges histories. Only chosen entries are read (rule R133).</summary>
 internal sealed class KeyHistories(
-    ClusterContext cluster, QuorumOperations here, Forwarding forwarding, KeyReads reads, QuorumScan scan)
+    ClusterContext cluster, QuorumOperations here, OwnerClient ownerClient, KeyReads reads, QuorumScan scan)
     : IHistoryStore
 {
     /// <summary>Keys of a page that are read by themselves at a time; each may have 1 MiB.</summary>
@@ -42,7 +48,7 @@ internal sealed class KeyHistories(
         var deadline = cluster.Clock.Deadline;
         if (await VisibleAsync(key, deadline).WaitAsync(cancellationToken) is not { } read) return null;
         if (read.Entry is not { HasPast: true }) return false;
-        var purging = forwarding.StepAsync(key, new LockStep.Trim(Purges: true), deadline);
+        var purging = ownerClient.StepAsync(key, new LockStep.Trim(Purges: true), deadline);
         return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
     }
 
@@ -104,14 +110,14 @@ internal sealed class KeyHistories(
         {
             var read = await ChosenAsync();
             if (read?.Entry is { Lock: not null } locked)
-                read = await ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
+                read = await LockResolver.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
             if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
             if (await here.Operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;
 
         async Task<ProvenEntry?> ChosenAsync() => await reads.AskAsync(key, deadline).OffScheduler()
-            ?? (await forwarding.StepAsync(key, null, deadline)).Proven;
+            ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
     }
 
     /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>

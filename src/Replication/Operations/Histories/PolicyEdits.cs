@@ -1,6 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
 internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here, HiddenRevisions hidden)

@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>A majority completes a purge. This finds the other replicas that it has not reached (rule R135).</summary>
 internal static class StaleReplicas

@@ -1,6 +1,8 @@
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
 /// Lists and counts keys: a majority reports its keys, so every previously chosen key is among them. What their

@@ -1,7 +1,8 @@
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
 /// Gives the workers of a queue different keys, so that they do not all compete for the first one. One node hands out

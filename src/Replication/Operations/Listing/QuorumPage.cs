@@ -1,7 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
 /// Proves a page of a listing or a count in one round trip to the rest of a majority (rule R88). If one of these

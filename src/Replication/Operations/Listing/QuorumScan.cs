@@ -1,8 +1,10 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
 internal sealed class QuorumScan(ClusterContext cluster)

@@ -1,6 +1,6 @@
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
 /// Lets the listings and snapshots that want the same page share one read of it, as when a fleet starts (rule R154).

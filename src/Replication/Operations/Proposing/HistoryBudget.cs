@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// Lets keys with large histories take turns at the proposers of a node. All other budgets count what a client sends,

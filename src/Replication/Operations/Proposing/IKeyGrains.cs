@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Reads;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// How Orleans plugs in to a replica: its membership, and the key grains of this node's silo. A call is a message
@@ -11,11 +12,11 @@ public interface IKeyGrains
     /// <summary>The nodes whose silos the membership shows as active.</summary>
     NodeSet ActiveSilos { get; }
 
-    /// <summary>Has the grain of the key call <see cref="KeyHome.Propose"/>.</summary>
-    void Propose(KeyHome home, ProposerCall proposal);
+    /// <summary>Has the grain of the key call <see cref="ActiveKey.Propose"/>.</summary>
+    void Propose(ActiveKey activeKey, ProposerCall proposal);
 
-    /// <summary>Has the grain of the key call <see cref="KeyHome.Read"/>.</summary>
-    void Read(KeyHome home, IGrainRead read);
+    /// <summary>Has the grain of the key call <see cref="ActiveKey.Read"/>.</summary>
+    void Read(ActiveKey activeKey, IGrainRead read);
 
     /// <summary>Activates the grain of the key where placement puts it.</summary>
     void Activate(Key key);

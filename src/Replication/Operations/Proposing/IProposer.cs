@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>Proposes for one key, or for any.</summary>
 public interface IProposer

@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// Reads and changes through proposers. An overdue entry expires first, by a chosen tombstone.
@@ -74,7 +76,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         var proposed = await proposer.ProposeAsync(key, null, deadline);
         if (proposed.Entry is { Lock: not null } locked)
         {
-            var visible = await ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, async () =>
+            var visible = await LockResolver.VisibleAsync(cluster, key, locked, deadline, async () =>
                 (await proposer.ProposeAsync(key, null, deadline)).Proven);
             if (visible is null) return new ReadResult.Unavailable(Refusals.NoAnswer);
             proposed = proposed with { Entry = visible.Entry };

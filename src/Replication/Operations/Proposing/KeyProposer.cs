@@ -2,10 +2,11 @@ using System.Diagnostics;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// The shell around one key's proposer: sends its requests to the replicas and passes their answers back.
@@ -210,7 +211,7 @@ public sealed class KeyProposer : IProposer, IDisposable
                 Send(send, BeginSpan(send));
                 break;
             case Effect.Wound wound:
-                ForeignExecutions.Wound(_cluster, wound.Execution);
+                LockResolver.Wound(_cluster, wound.Execution);
                 break;
             case Effect.Inquire inquiry:
                 _ = InquireAsync(inquiry);
@@ -228,7 +229,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
         try
         {
-            await ForeignExecutions.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd)
+            await LockResolver.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd)
                 .OffScheduler();
         }
         finally

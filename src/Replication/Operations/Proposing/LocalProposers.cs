@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// Takes an operation to the key's proposer on this node: through the key's grain while the silo is up, otherwise
@@ -11,7 +12,7 @@ namespace OrleansKv.Replication.Operations;
 public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
 {
     /// <summary>The calls that grains have not been seen to begin, oldest first. It is its own lock.</summary>
-    private readonly Queue<(ProposerCall Call, KeyHome Home, Deadline Due)> _sent = new();
+    private readonly Queue<(ProposerCall Call, ActiveKey ActiveKey, Deadline Due)> _sent = new();
 
     private volatile IKeyGrains? _grains;
     private ITimer? _timer;
@@ -65,45 +66,45 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
         // A lock activates no grain either, but its entry stays for the release and for the next transaction.
         var isLock = call.Step is LockStep.Take;
-        var home = cache.Rent(key, keeps: grains is null ? !isPassing : isLock && cache.FindActive(key) is null);
+        var activeKey = cache.Rent(key, keeps: grains is null ? !isPassing : isLock && cache.FindActive(key) is null);
         try
         {
-            if (!isPassing) home.MarkUsed();
-            if (grains is null || ((isPassing || isLock) && home.Grain is null)) _ = home.Proposer.Submit(call);
-            else Send(grains, home, call);
+            if (!isPassing) activeKey.MarkUsed();
+            if (grains is null || ((isPassing || isLock) && activeKey.Grain is null)) _ = activeKey.Proposer.Submit(call);
+            else Send(grains, activeKey, call);
             return await call.Task.OffScheduler();
         }
         finally
         {
-            cache.Return(home);
+            cache.Return(activeKey);
         }
     }
 
-    private void Send(IKeyGrains grains, KeyHome home, ProposerCall call)
+    private void Send(IKeyGrains grains, ActiveKey activeKey, ProposerCall call)
     {
         lock (_sent)
         {
             while (_sent.TryPeek(out var oldest) && oldest.Call.IsBegun) _sent.Dequeue();
             Deadline due = new(Math.Min(cluster.Clock.Now + (cluster.Timing.Suspicion / 4), call.Deadline));
-            _sent.Enqueue((call, home, due));
+            _sent.Enqueue((call, activeKey, due));
             _timer ??= cluster.Clock.At(due, TakeBackOverdue);
         }
-        grains.Propose(home, call);
+        grains.Propose(activeKey, call);
     }
 
     private void TakeBackOverdue()
     {
-        while (NextOverdue() is var (call, home))
+        while (NextOverdue() is var (call, activeKey))
             if (call.TryBegin())
-                home.Proposer.Submit(call);
+                activeKey.Proposer.Submit(call);
     }
 
-    private (ProposerCall, KeyHome)? NextOverdue()
+    private (ProposerCall, ActiveKey)? NextOverdue()
     {
         lock (_sent)
         {
             if (_sent.TryPeek(out var oldest) && (oldest.Call.IsBegun || cluster.Clock.IsPast(oldest.Due)))
-                return (_sent.Dequeue().Call, oldest.Home);
+                return (_sent.Dequeue().Call, oldest.ActiveKey);
             _timer?.Dispose();
             _timer = _sent.Count == 0 ? null : cluster.Clock.At(oldest.Due, TakeBackOverdue);
             return null;

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// The keys that are in use at this node, each with its one proposer. With a silo, an entry is kept by the activation
@@ -27,10 +28,10 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     /// <summary>It is short, or reads that are spread over a large store would keep activating grains.</summary>
     private readonly GhostKeys _usedOnce = new((int)Math.Max(256, capacity / EntryBytes / 8));
 
-    private readonly ConcurrentDictionary<Key, KeyHome> _homes = new();
+    private readonly ConcurrentDictionary<Key, ActiveKey> _activeKeys = new();
     private readonly Lock _gate = new();
-    private readonly LinkedList<KeyHome> _newcomers = new();
-    private readonly LinkedList<KeyHome> _residents = new();
+    private readonly LinkedList<ActiveKey> _newcomers = new();
+    private readonly LinkedList<ActiveKey> _residents = new();
     private long _bytes;
     private long _newcomerBytes;
     private int _grains;
@@ -39,67 +40,67 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     public int Grains => Volatile.Read(ref _grains);
 
     /// <summary>Whether the key has an entry, or an operation at this node is using its proposer.</summary>
-    public bool Contains(Key key) => _homes.ContainsKey(key);
+    public bool Contains(Key key) => _activeKeys.ContainsKey(key);
 
     /// <summary>Makes an activation the holder of the key's entry, until it is detached.</summary>
-    public KeyHome Attach(Key key, IKeyActivation grain)
+    public ActiveKey Attach(Key key, IKeyActivation grain)
     {
         lock (_gate)
         {
-            var home = HomeOf(key);
-            if (home.Grain is null) _grains++;
-            home.Grain = grain;
-            Keep(home);
-            return home;
+            var activeKey = ActiveKeyOf(key);
+            if (activeKey.Grain is null) _grains++;
+            activeKey.Grain = grain;
+            Keep(activeKey);
+            return activeKey;
         }
     }
 
     /// <summary>Does nothing if another activation has taken the entry over.</summary>
-    public void Detach(KeyHome home, IKeyActivation grain)
+    public void Detach(ActiveKey activeKey, IKeyActivation grain)
     {
         lock (_gate)
         {
-            if (home.Grain != grain) return;
-            (home.Grain, _grains) = (null, _grains - 1);
-            Unlist(home);
-            EndIfUnused(home);
+            if (activeKey.Grain != grain) return;
+            (activeKey.Grain, _grains) = (null, _grains - 1);
+            Unlist(activeKey);
+            EndIfUnused(activeKey);
         }
     }
 
     /// <summary>A silo that is killed does not deactivate its grains.</summary>
     internal void DetachAll()
     {
-        foreach (var home in _homes.Values)
-            if (home.Grain is { } grain)
-                Detach(home, grain);
+        foreach (var activeKey in _activeKeys.Values)
+            if (activeKey.Grain is { } grain)
+                Detach(activeKey, grain);
     }
 
     /// <summary>The proposer of the key stays until the entry is returned.</summary>
     /// <param name="keeps">It stays afterward too, although no grain holds it.</param>
-    internal KeyHome Rent(Key key, bool keeps)
+    internal ActiveKey Rent(Key key, bool keeps)
     {
         lock (_gate)
         {
-            var home = HomeOf(key);
-            home.Users++;
-            if (keeps) Keep(home);
-            return home;
+            var activeKey = ActiveKeyOf(key);
+            activeKey.Users++;
+            if (keeps) Keep(activeKey);
+            return activeKey;
         }
     }
 
-    internal void Return(KeyHome home)
+    internal void Return(ActiveKey activeKey)
     {
         lock (_gate)
         {
-            home.Users--;
-            Measure(home);
-            EndIfUnused(home);
+            activeKey.Users--;
+            Measure(activeKey);
+            EndIfUnused(activeKey);
         }
     }
 
     /// <returns>Null unless the key's grain is active, and not about to end.</returns>
-    internal KeyHome? FindActive(Key key) =>
-        _homes.TryGetValue(key, out var home) && home is { Grain: not null, Place: not null } ? home : null;
+    internal ActiveKey? FindActive(Key key) =>
+        _activeKeys.TryGetValue(key, out var activeKey) && activeKey is { Grain: not null, Place: not null } ? activeKey : null;
 
     /// <summary>Notes a read of a key without a grain. A race only costs a wrong guess.</summary>
     /// <returns>Whether it had one a moment ago too, so that its grain is worth activating.</returns>
@@ -111,24 +112,24 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     }
 
     /// <summary>Charges an entry for the value that it holds now.</summary>
-    internal void Measure(KeyHome home)
+    internal void Measure(ActiveKey activeKey)
     {
         lock (_gate)
         {
-            if (home.Place is null) return;
-            Charge(home, EntryBytes + home.HeldBytes);
+            if (activeKey.Place is null) return;
+            Charge(activeKey, EntryBytes + activeKey.HeldBytes);
             EvictExcess();
         }
     }
 
-    private KeyHome HomeOf(Key key) =>
-        _homes.TryGetValue(key, out var home) ? home : _homes[key] = new(key, cluster, own, this);
+    private ActiveKey ActiveKeyOf(Key key) =>
+        _activeKeys.TryGetValue(key, out var activeKey) ? activeKey : _activeKeys[key] = new(key, cluster, own, this);
 
-    private void Keep(KeyHome home)
+    private void Keep(ActiveKey activeKey)
     {
-        if (home.Place is not null) return;
-        home.Place = (_evicted.TryRemove(home.Key) ? _residents : _newcomers).AddLast(home);
-        Measure(home);
+        if (activeKey.Place is not null) return;
+        activeKey.Place = (_evicted.TryRemove(activeKey.Key) ? _residents : _newcomers).AddLast(activeKey);
+        Measure(activeKey);
     }
 
     private void EvictExcess()
@@ -136,41 +137,41 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         while (_bytes > capacity || _newcomers.Count > _maxNewcomers)
         {
             var areNewcomersTooMany = _newcomers.Count > _maxNewcomers || _newcomerBytes > capacity / 4;
-            var home = (areNewcomersTooMany ? _newcomers : _residents).First!.Value;
-            var stays = home.TakeUses() > (areNewcomersTooMany ? 1 : 0);
-            var bytes = home.ChargedBytes;
-            Unlist(home);
+            var activeKey = (areNewcomersTooMany ? _newcomers : _residents).First!.Value;
+            var stays = activeKey.TakeUses() > (areNewcomersTooMany ? 1 : 0);
+            var bytes = activeKey.ChargedBytes;
+            Unlist(activeKey);
             if (stays)
             {
-                home.Place = _residents.AddLast(home);
-                Charge(home, bytes);
+                activeKey.Place = _residents.AddLast(activeKey);
+                Charge(activeKey, bytes);
                 continue;
             }
-            if (areNewcomersTooMany) _evicted.Add(home.Key);
-            home.Grain?.Evict();
-            EndIfUnused(home);
+            if (areNewcomersTooMany) _evicted.Add(activeKey.Key);
+            activeKey.Grain?.Evict();
+            EndIfUnused(activeKey);
         }
     }
 
-    private void Unlist(KeyHome home)
+    private void Unlist(ActiveKey activeKey)
     {
-        if (home.Place is not { List: { } queue } place) return;
-        Charge(home, 0);
+        if (activeKey.Place is not { List: { } queue } place) return;
+        Charge(activeKey, 0);
         queue.Remove(place);
-        home.Place = null;
+        activeKey.Place = null;
     }
 
-    private void Charge(KeyHome home, int bytes)
+    private void Charge(ActiveKey activeKey, int bytes)
     {
-        _bytes += bytes - home.ChargedBytes;
-        if (home.Place!.List == _newcomers) _newcomerBytes += bytes - home.ChargedBytes;
-        home.ChargedBytes = bytes;
+        _bytes += bytes - activeKey.ChargedBytes;
+        if (activeKey.Place!.List == _newcomers) _newcomerBytes += bytes - activeKey.ChargedBytes;
+        activeKey.ChargedBytes = bytes;
     }
 
-    private void EndIfUnused(KeyHome home)
+    private void EndIfUnused(ActiveKey activeKey)
     {
-        if (home is not { Users: 0, Grain: null, Place: null }) return;
-        home.End();
-        _homes.TryRemove(home.Key, out _);
+        if (activeKey is not { Users: 0, Grain: null, Place: null }) return;
+        activeKey.End();
+        _activeKeys.TryRemove(activeKey.Key, out _);
     }
 }

@@ -1,7 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>An operation on its way to the proposer of its key, with the task that its caller awaits.</summary>
 public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(change, deadline.Milliseconds)

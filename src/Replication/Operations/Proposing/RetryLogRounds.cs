@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// Gets a newer <see cref="RetryLog"/> when this node's copy is not enough (rules R104 to R107). All changes that need

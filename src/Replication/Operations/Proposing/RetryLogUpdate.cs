@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>Reads the retry log into this node's copy, and adds what it lacks (rules R104, R106 and R124).</summary>
 internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need need)

@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>A get as the key's grain sees it (rule R123). Any thread calls its members: they must not block.</summary>
 public interface IGrainRead

@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>Sends the same request to all replicas and waits for a majority of usable answers.</summary>
 internal static class Majority

@@ -1,7 +1,7 @@
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>Walks the pages of several replicas side by side, as far as all of them have come.</summary>
 internal sealed class PageMerge(IReadOnlyList<PeerReply.Page> pages, KeySelection keys)

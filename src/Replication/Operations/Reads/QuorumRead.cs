@@ -1,8 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>
 /// One read of one key in one clear epoch, without a disk write: first from this node's replica and the rest of a

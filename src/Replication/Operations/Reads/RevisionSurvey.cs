@@ -1,9 +1,10 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>
 /// Finds the revision floor of a backup: a number that no entry chosen so far exceeds, even if its key has been

@@ -1,8 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
 /// This replica's part in a cut: the snapshots of a majority that share an instant (rules R79 and R80). It runs on the

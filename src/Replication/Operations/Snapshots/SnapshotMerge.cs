@@ -1,10 +1,12 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
 /// Makes one page of a backup from the snapshots of a cut, and from nothing else (rules R82 to R85). Where they differ,

@@ -1,10 +1,11 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
 /// Serves a backup of one instant: makes the cut, and reads it page by page. All that it knows of a backup is in the

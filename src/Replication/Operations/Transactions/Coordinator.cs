@@ -1,14 +1,18 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// Runs the transactions that this node receives (docs/internals/protocol/transactions.md), and executes each one
 /// again until it is not aborted.
 /// </summary>
 internal sealed class Coordinator(
-    ClusterContext cluster, Replica replica, Forwarding owners, QuorumOperations quorum, ChangeDispatches dispatches)
+    ClusterContext cluster, Replica replica, OwnerClient ownerClient, QuorumOperations quorum, ChangeDispatcher dispatcher)
 {
     /// <summary>Rows that are fetched in parallel to measure them: so few that large ones stay in the cache.</summary>
     private const int FetchedTogether = 8;
@@ -16,10 +20,10 @@ internal sealed class Coordinator(
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
-    private readonly InstantRead _instant = new(cluster, replica, owners, quorum.Operations);
+    private readonly InstantRead _instant = new(cluster, replica, ownerClient, quorum.Operations);
     private TransactionQueue? _queue;
 
-    public SlotPool Slots { get; } = new(cluster, owners, quorum.Proposers);
+    public SlotPool Slots { get; } = new(cluster, ownerClient, quorum.Proposers);
 
     /// <summary>The transactions that have their turn or wait for it.</summary>
     public int Queued => Queue.Count;
@@ -54,7 +58,7 @@ internal sealed class Coordinator(
         if (!requests.Any(request => request.IsRetry))
             return await cluster.GetRetryLogAsync([], [], deadline) is null ? cluster.Refusals.Unanswered : null;
         if (cluster.Refusals.NoRoom is { } noRoom) return noRoom;
-        if (await dispatches.NoteAsync(requests, deadline) is not { } log) return cluster.Refusals.Unanswered;
+        if (await dispatcher.NoteAsync(requests, deadline) is not { } log) return cluster.Refusals.Unanswered;
         return requests.Any(log.Lacks) ? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full : null;
     }
 
@@ -96,7 +100,7 @@ internal sealed class Coordinator(
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
         if (await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
             && await cluster.GetPoliciesAsync(deadline) is { } policies && await Slots.TakeAsync(deadline) is { } slot)
-            await new GroupExecution(cluster, owners, Slots, slot, group, policies).RunAsync(deadline);
+            await new GroupExecution(cluster, ownerClient, Slots, slot, group, policies).RunAsync(deadline);
         else
             members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
                 .ForEach(member => member.SetResult(OutOfTime()));

@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>Finds out whether another request with the id of a transaction has committed (rule R102).</summary>
 internal static class EarlierCommits

@@ -1,8 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Operations.Context;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// Decides the members of a group in order, each on what the earlier ones leave, and collects their writes in one

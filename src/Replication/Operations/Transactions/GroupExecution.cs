@@ -1,11 +1,14 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>One execution of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
-    ClusterContext cluster, Forwarding owners, SlotPool slots, SlotLease slot, TransactionGroup group,
+    ClusterContext cluster, OwnerClient ownerClient, SlotPool slots, SlotLease slot, TransactionGroup group,
     PolicyTable policies)
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
@@ -91,7 +94,7 @@ internal sealed class GroupExecution(
     private async Task<Proposed> LockAsync(int index, Deadline deadline)
     {
         var take = new LockStep.Take(group.LockOf(index, slot.Execution));
-        var proposed = await owners.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
+        var proposed = await ownerClient.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
         if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
             _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
         else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
@@ -156,9 +159,9 @@ internal sealed class GroupExecution(
         {
             CanWait = group.IsIsolated,
         };
-        var released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
+        var released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
         if (isUnderWay && (await locking).Result is WriteResult.Committed)
-            released = await owners.StepAsync(key, release, cluster.Clock.Deadline);
+            released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
         return released.Result is WriteResult.Committed;
     }
 

@@ -1,14 +1,18 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
 /// these values between the two (rule R101).
 /// </summary>
-internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwarding owners, KeyOperations operations)
+internal sealed class InstantRead(ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
 {
     /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
     private const int Tries = 2;
@@ -122,8 +126,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Forwa
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        ForeignExecutions.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
+        LockResolver.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
 
     private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
-        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await owners.StepAsync(key, null, deadline)).Proven;
+        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
 }

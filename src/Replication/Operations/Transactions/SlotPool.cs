@@ -1,12 +1,15 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// The slots of this node (rules R91, R92 and R94).
 /// </summary>
-internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IProposer proposers)
+internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, IProposer proposers)
 {
     /// <summary>Milliseconds before a slot is proposed again.</summary>
     private const int Pause = 10;
@@ -109,11 +112,11 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
         {
             if (proposed.Result is WriteResult.Committed opened) return opened.Revision;
             var (state, last) = (SlotState.Of(entry), slot with { Revision = entry.Revision - 1 });
-            var releases = state.Record.Keys.Select(key => owners.StepAsync(key, state.ReleaseOf(last, key), deadline));
+            var releases = state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
             abort = entry.IsTombstone
                 ? FirstOpening() // the last one had an unknown outcome, and no revision matches a key without a value
-                : ForeignExecutions.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
+                : LockResolver.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
         }
         return 0;
 
@@ -122,7 +125,7 @@ internal sealed class SlotPool(ClusterContext cluster, Forwarding owners, IPropo
     }
 
     private Task<Proposed> ProposeAsync(SlotExecution execution, Value record, Deadline deadline) =>
-        proposers.ProposeAsync(execution.SlotKey, ForeignExecutions.Decision(cluster, execution, record), deadline);
+        proposers.ProposeAsync(execution.SlotKey, LockResolver.Decision(cluster, execution, record), deadline);
 
     private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
 }

@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>Transactions that share one execution, in the order of their arrival, and their keys (rule R112).</summary>
 internal sealed class TransactionGroup

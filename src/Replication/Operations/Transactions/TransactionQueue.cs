@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// Forms this node's transactions into groups (rule R112). One group at a time asks for a key, and those that arrive

@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>What a transaction makes of the entries that it has locked or read. No I/O.</summary>
 public static class TransactionRules

@@ -1,3 +1,5 @@
+using OrleansKv.Replication.Operations.Context;
+
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>

@@ -1,7 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
 /// Deletes everything: reads the highest clear epoch at a majority and installs the next at a majority.

@@ -1,16 +1,19 @@
 using System.Diagnostics;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Takes an operation to the owner of its key (rules R17 and R110), which is this node or a peer.
-/// <see cref="ForwardedOperations"/> is the other end.
+/// <see cref="OwnerServer"/> is the other end.
 /// </summary>
-internal sealed class Forwarding(
+internal sealed class OwnerClient(
     ClusterContext cluster, KeyOwners owners, QuorumOperations here, PeerLinks links, SoleWriters writers,
     RowFetcher rows)
 {
@@ -23,8 +26,8 @@ internal sealed class Forwarding(
     public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
         if (owner == cluster.Self) return here.ChangeAsync(key, change, deadline);
-        var mayBeGuest = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
-        if (!mayBeGuest || cluster.Replicas.Slow.Contains(cluster.Self))
+        var mayBypass = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
+        if (!mayBypass || cluster.Replicas.Slow.Contains(cluster.Self))
             return ChangeAtAsync(owner, key, change, deadline);
         return rows.IsCold(key)
             ? FetchAndChangeAsync(owner, key, change, deadline)
@@ -76,12 +79,12 @@ internal sealed class Forwarding(
 
     private Task<WriteResult> ChangeHereOrAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
         writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == owner)
-            ? ChangeAsGuestAsync(owner, key, change, deadline)
+            ? BypassOwnerAsync(owner, key, change, deadline)
             : ChangeAtAsync(owner, key, change, deadline);
 
-    private async Task<WriteResult> ChangeAsGuestAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    private async Task<WriteResult> BypassOwnerAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
-        var result = await here.ChangeAsync(key, change with { IsGuest = true }, deadline);
+        var result = await here.ChangeAsync(key, change with { BypassesOwner = true }, deadline);
         return result is WriteResult.NotApplied { Cause: Cause.AskOwner }
             ? await ChangeAtAsync(owner, key, change, deadline)
             : result;

@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
 /// The link to a replica that holds a wrong entry for the key of one proposer. It is not asked for a promise, so the

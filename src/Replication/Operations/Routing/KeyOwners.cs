@@ -1,7 +1,9 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Says which node owns a key (rule R110): for changes, locks and gets, for the placement of its grain, and for the

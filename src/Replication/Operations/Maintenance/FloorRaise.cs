@@ -1,8 +1,10 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
 /// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
@@ -54,7 +56,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
             .Where(key => IsInRange(key.Text) && key.IsSystem == _isOfApplication)
             .Where(key => last is null || KeyOrder.Instance.Compare(key.Text, last) <= 0);
         foreach (var chunk in found.Chunk(Parallel))
-            if ((await Task.WhenAll(chunk.Select(LiftAsync))).Contains(false))
+            if ((await Task.WhenAll(chunk.Select(RaiseTombstoneAsync))).Contains(false))
                 return null;
         var step = new FloorStep(null) { Unreached = (quorum.Members - reached).ToArray() };
         if (last is null || !KeySpan.IsBelow(last, KeySpan.OfPrefix(prefix).To)) return step;
@@ -94,7 +96,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
     }
 
     /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
-    private async Task<bool> LiftAsync(Key key)
+    private async Task<bool> RaiseTombstoneAsync(Key key)
     {
         if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
         {
@@ -104,7 +106,7 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
                 return false;
         }
         using var proposer = new KeyProposer(key, cluster);
-        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { LiftsTo = floor, IsBulk = true };
+        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { TombstoneFloor = floor, IsBulk = true };
         return await proposer.ProposeAsync(lift, cluster.Clock.Deadline) is (WriteResult.Committed, { } lifted)
             && (lifted.Revision >= floor || !cluster.StoreTime.IsDue(lifted));
     }

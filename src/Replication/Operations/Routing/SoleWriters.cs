@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Guesses from this node's replica whether any other node uses a key (rule R110). The state of a grain has one writer,

@@ -1,12 +1,14 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>A sends increments of a key to B, whose grain misbehaves.</summary>
 /// <remarks>docs/internals/protocol/owners.md, rules R68 to R70.</remarks>
-public sealed class ChangeDispatchesTests : IAsyncLifetime
+public sealed class ChangeDispatcherTests : IAsyncLifetime
 {
     private static readonly Key K = HostCluster.KeyOwnedBy("B");
 
@@ -94,7 +96,7 @@ public sealed class ChangeDispatchesTests : IAsyncLifetime
     public async Task A_fence_that_the_terms_have_passed_is_moved()
     {
         _grains.Works = true;
-        _cluster["A"].Cluster.Terms.Observe(new(10 * ChangeDispatches.Reach, NodeId.Parse("C"), 1, 0));
+        _cluster["A"].Cluster.Terms.Observe(new(10 * ChangeDispatcher.Reach, NodeId.Parse("C"), 1, 0));
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await IncrementAsync("A")).Number);
         Assert.Equal(2, Assert.IsType<WriteResult.Committed>(await IncrementAsync("B")).Number);
     }

@@ -1,13 +1,15 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Sees a client's change through, although the node that proposes it fails (rules R68 to R70). Each dispatch carries a
 /// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
 /// it was not makes another dispatch.
 /// </summary>
-internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners, Forwarding forwarding)
+internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners, OwnerClient ownerClient)
 {
     /// <summary>
     /// How far a fence lies above the highest counter that a proposer has reported. Each time that the terms of the
@@ -34,11 +36,11 @@ internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners,
         {
             var (owner, sentAt) = (owners.OwnerOf(key, failed), cluster.Clock.Now);
             change = WithFence(change, epoch);
-            var result = await forwarding.ChangeAsync(owner, key, change, deadline);
+            var result = await ownerClient.ChangeAsync(owner, key, change, deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
             // An owner that has not answered in all that time would not close the fence in the one round that is left.
-            if (cluster.Clock.IsPast(deadline) && result == Forwarding.Silent(owner)) failed = failed.With(owner);
+            if (cluster.Clock.IsPast(deadline) && result == OwnerClient.Silent(owner)) failed = failed.With(owner);
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
@@ -87,7 +89,7 @@ internal sealed class ChangeDispatches(ClusterContext cluster, KeyOwners owners,
         while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
         {
             var owner = owners.OwnerOf(doubt.Key, failed);
-            var answer = await forwarding.ChangeAsync(owner, doubt.Key, lookup, end);
+            var answer = await ownerClient.ChangeAsync(owner, doubt.Key, lookup, end);
             if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
             if (answer is WriteResult.NotApplied { Fenced: { } report })
             {

@@ -1,8 +1,12 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers if it
@@ -12,14 +16,14 @@ namespace OrleansKv.Replication.Operations;
 /// Gets do not share reads: on a busy key the accepts take most of the time, even with nine gets for each put.
 /// </remarks>
 internal sealed class KeyReads(
-    ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, Forwarding forwarding)
+    ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, OwnerClient ownerClient)
 {
     /// <summary>A client's get.</summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
         var read = await AskAsync(key, deadline).OffScheduler();
         cluster.Rounds.CountGet(read is { IsByGrain: true });
-        return await here.ResultAsync(key, read, deadline) ?? await forwarding.ReadAsync(key, deadline);
+        return await here.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
     }
 
     /// <summary>Reads a key of a listing, without its grain unless the replicas disagree.</summary>
@@ -27,14 +31,14 @@ internal sealed class KeyReads(
     {
         var deadline = cluster.Clock.Deadline;
         return await here.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
-            ?? await forwarding.ReadAsync(key, deadline);
+            ?? await ownerClient.ReadAsync(key, deadline);
     }
 
     /// <summary>Answers the get of a peer that takes this node for the owner.</summary>
     public void Answer(PeerRequest.GrainRead request, Action<PeerReply> reply)
     {
-        if (local.Grains is { } grains && ActiveHome(grains, request.Read.Key) is { } home)
-            grains.Read(home, new PeerRead(request, reply));
+        if (local.Grains is { } grains && FindActive(grains, request.Read.Key) is { } activeKey)
+            grains.Read(activeKey, new PeerRead(request, reply));
         else
             cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
@@ -45,18 +49,18 @@ internal sealed class KeyReads(
         if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline);
         var owner = owners.OwnerOf(key);
         if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner);
-        if (local.Grains is not { } grains || ActiveHome(grains, key) is not { } home)
+        if (local.Grains is not { } grains || FindActive(grains, key) is not { } activeKey)
             return QuorumRead.RunAsync(cluster, key, deadline);
         var read = QuorumRead.ForOwnGrain(cluster, key, deadline);
-        grains.Read(home, read);
+        grains.Read(activeKey, read);
         return read.Task;
     }
 
     /// <summary>The second read of an idle key activates its grain, and does not wait for that.</summary>
     /// <returns>Null if the grain is not active.</returns>
-    private KeyHome? ActiveHome(IKeyGrains grains, Key key)
+    private ActiveKey? FindActive(IKeyGrains grains, Key key)
     {
-        if (local.Cache.FindActive(key) is { } home) return home;
+        if (local.Cache.FindActive(key) is { } activeKey) return activeKey;
         if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
         return null;
     }

@@ -1,15 +1,17 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// What the grain of a key holds: the key's proposer, and the value that it last found in this node's replica. It is
 /// the key's entry in the <see cref="ProposerCache"/>.
 /// </summary>
-public sealed class KeyHome
+public sealed class ActiveKey
 {
     private readonly ClusterContext _cluster;
     private readonly ProposerCache _cache;
@@ -17,7 +19,7 @@ public sealed class KeyHome
     private volatile bool _hasEnded;
     private int _uses;
 
-    internal KeyHome(Key key, ClusterContext cluster, Replica own, ProposerCache cache) =>
+    internal ActiveKey(Key key, ClusterContext cluster, Replica own, ProposerCache cache) =>
         (Key, _cluster, _cache, Proposer) = (key, cluster, cache, new(key, cluster, own));
 
     public Key Key { get; }
@@ -31,7 +33,7 @@ public sealed class KeyHome
     internal int Users { get; set; }
 
     /// <summary>Its place in a queue of the cache; null if it is not kept.</summary>
-    internal LinkedListNode<KeyHome>? Place { get; set; }
+    internal LinkedListNode<ActiveKey>? Place { get; set; }
 
     internal int ChargedBytes { get; set; }
 
@@ -76,17 +78,17 @@ public sealed class KeyHome
     }
 
     /// <summary>Other proposers write to the replica too, so what the grain holds is compared with it.</summary>
-    private sealed class Answer(KeyHome home, IGrainRead read)
+    private sealed class Answer(ActiveKey activeKey, IGrainRead read)
         : ChosenQuery(read.Epoch, read.ConfigurationEpoch), IReplyReceiver
     {
-        private readonly OpenSpan? _span = NodeTraces.BeginGrain(read.Trace, home._cluster.Self);
-        private Reply.ReadAnswer _held = home._held;
+        private readonly OpenSpan? _span = NodeTraces.BeginGrain(read.Trace, activeKey._cluster.Self);
+        private Reply.ReadAnswer _held = activeKey._held;
         private ChosenEntry? _chosen;
 
         private Ballot Known => _held.Entry?.Epoch == Epoch ? _held.Accepted : Ballot.None;
 
-        public void Observe(bool withPromise) => home._cluster.Replicas.Links[0].Send(
-            new(new Request.Read(home.Key, Epoch, Known) { WithPromise = withPromise })
+        public void Observe(bool withPromise) => activeKey._cluster.Replicas.Links[0].Send(
+            new(new Request.Read(activeKey.Key, Epoch, Known) { WithPromise = withPromise })
             {
                 ConfigurationEpoch = ConfigurationEpoch,
                 Trace = _span?.Context,
@@ -97,7 +99,7 @@ public sealed class KeyHome
         {
             if (reply is Reply.ReadAnswer seen) reply = WithValue(seen);
             if (_chosen is not null || reply is not Reply.ReadAnswer) End(reply);
-            else if (read.NeedsTerm(_held)) home.Proposer.AwaitChosen(this);
+            else if (read.NeedsTerm(_held)) activeKey.Proposer.AwaitChosen(this);
             else End(reply);
         }
 
@@ -112,8 +114,8 @@ public sealed class KeyHome
         {
             if (seen.Accepted == _held.Accepted)
                 return seen.Promised is null ? _held : seen with { Entry = _held.Entry };
-            home._held = _held = new(seen.Accepted, seen.Entry);
-            home._cache.Measure(home);
+            activeKey._held = _held = new(seen.Accepted, seen.Entry);
+            activeKey._cache.Measure(activeKey);
             return seen;
         }
 

@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
 /// Operations that this node carries out itself, whichever node owns the key: it reads from a majority of the replicas
@@ -39,7 +42,7 @@ public sealed class QuorumOperations
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        ForeignExecutions.VisibleAsync(_cluster, key, locked, deadline, () =>
+        LockResolver.VisibleAsync(_cluster, key, locked, deadline, () =>
             QuorumRead.RunAsync(_cluster, key, deadline));
 
     /// <summary>Reads by proposing the identity if nothing else is proof.</summary>
@@ -84,7 +87,7 @@ public sealed class QuorumOperations
     /// <summary>Ends a lock that has stayed, although no operation waits for it (rule R100).</summary>
     /// <returns>Whether it is gone.</returns>
     internal Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd) =>
-        ForeignExecutions.EndLockAsync(_cluster, Proposers, key, held.Execution, mustEnd);
+        LockResolver.EndLockAsync(_cluster, Proposers, key, held.Execution, mustEnd);
 
     /// <inheritdoc cref="SystemKeys.Peek"/>
     internal Value? Peek(Key key) => _replica.TryReadRow(key, out var row) ? row?.Entry?.Value : null;

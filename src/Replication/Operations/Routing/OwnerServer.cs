@@ -1,14 +1,17 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
 /// Carries out what peers forward to this node. It acts as the owner whatever its own view is: views differ for
 /// moments, and a second hop would not help.
 /// </summary>
-internal sealed class ForwardedOperations(ClusterContext cluster, QuorumOperations here)
+internal sealed class OwnerServer(ClusterContext cluster, QuorumOperations here)
 {
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int PingDrift = 500;

@@ -1,11 +1,13 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.Operations;
+namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>What an operation does about the lock of a transaction that it meets (rules R95 and R97).</summary>
-internal static class ForeignExecutions
+internal static class LockResolver
 {
     /// <summary>Between two quorum reads of a slot, in milliseconds: usually its accept is in flight.</summary>
     private static readonly int[] Pauses = [2, 8];
