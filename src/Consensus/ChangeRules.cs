@@ -52,7 +52,7 @@ public static class ChangeRules
             return Update.Refuse(new WriteResult.WrongType(
                 "JSON cannot be appended: send it with a type such as text/plain; nothing was changed."));
         var length = start.Length + end.Bytes.Length;
-        var limit = change.By is > 0 and < Limits.ValueBytes ? change.By : Limits.ValueBytes;
+        var limit = change.MaxLength is > 0 and < Limits.ValueBytes ? change.MaxLength : Limits.ValueBytes;
         if (length > limit)
             return Update.Refuse(new WriteResult.TooLong(
                 $"The value would have {length} bytes, and may have at most {limit}; nothing was changed."));

@@ -99,26 +99,3 @@ public sealed record Entry(
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);
 }
-
-/// <summary>A change whose id an entry keeps, with its result.</summary>
-/// <param name="Number">
-/// What it returned, such as the sum of an increment. A retry gets this number, even if the value has changed since
-/// (rule R18).
-/// </param>
-/// <param name="SentBy">Unix milliseconds by which it had been sent (rule R60); 0: not recorded.</param>
-public readonly record struct AppliedChange(
-    OperationId Id, long Revision, bool Created, uint Fingerprint, long? Number = null, long SentBy = 0)
-{
-    public bool ReturnedValue { get; init; }
-
-    /// <summary>The value that it returned, as long as the entry has room for it (rule R18).</summary>
-    public Value? Value { get; init; }
-
-    /// <summary>Whether it is this request, and not a different one with the same id.</summary>
-    public bool IsOf(OperationId id, uint fingerprint) =>
-        Id == id && (fingerprint == 0 || Fingerprint == 0 || fingerprint == Fingerprint);
-
-    /// <summary>Null if the value that it returned was dropped.</summary>
-    public WriteResult.Committed? Result =>
-        ReturnedValue && Value is null ? null : new(Revision, Created, Number) { Value = Value };
-}

@@ -65,14 +65,15 @@ public sealed class ReplicaHost : IAsyncDisposable
             Budget = new(Cluster, Replica),
             Rows = Replica.Rows,
         };
-        var quorum = new QuorumOperations(Cluster, Replica, Proposers);
+        var keys = new KeyOperations(Cluster, Proposers);
+        var maintenance = new KeyMaintenance(Cluster, keys, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
-        CatchUp = new(_links, Replica, quorum, Cluster, _voters, pace);
+        CatchUp = new(_links, Replica, maintenance, Cluster, _voters, pace);
         var availability = new Availability(_commits, CatchUp);
         Owners = new(Cluster, _links, availability, Proposers);
-        Operations = new(Cluster, Replica, _links, quorum, Owners);
+        Operations = new(Cluster, Replica, _links, Proposers, keys, maintenance, Owners);
         Store = new(Cluster, Replica, Operations);
-        SystemKeys = new(Cluster, quorum);
+        SystemKeys = new(Cluster, Replica, keys);
         Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled, log);
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;

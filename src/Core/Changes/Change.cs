@@ -55,54 +55,82 @@ public sealed partial record Change
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
-    /// <summary>It had been sent by this time, by the clocks of a majority (rule R60). None: not recorded.</summary>
-    internal UnixTime LastSentBy { get; init; }
-
-    /// <summary>It does not build on a value that is overdue by this time (rule R19). None: not checked.</summary>
-    internal UnixTime ProposedAt { get; init; }
-
-    /// <summary>Where this dispatch may be applied (rule R68); null: anywhere.</summary>
-    internal Fence? Fence { get; init; }
-
-    /// <summary>The version of the retry log in which it was looked up (rule R105); null: it was not.</summary>
-    internal LogVersion? Log { get; init; }
-
-    /// <summary>No attempt of this retry was applied at a revision up to this one (rule R108); 0: not known.</summary>
-    internal long AbsentUpTo { get; init; }
-
-    /// <summary>Its node does not own the key, and leaves the change to the owner if it meets another (R110).</summary>
-    internal bool BypassesOwner { get; init; }
-
-    /// <summary>Whether another attempt of it may have been applied, as its client or the retry log says.</summary>
-    internal bool IsRetry => !FirstSentAfter.IsNone;
+    // Stage 1: the request. The engine sets these before the change reaches the replica.
 
     /// <summary>
-    /// It is one of many, as in an import, and its key is unlikely to change again soon. A hint: if the key is new, or
-    /// is deleted while idle, its owner does not keep a proposer for it.
+    /// The most bytes that the value may have after an append; 0: <see cref="Limits.ValueBytes"/>. The limit is stored
+    /// in <see cref="By"/>, because that field carries it between nodes.
+    /// </summary>
+    internal long MaxLength { get => By; init => By = value; }
+
+    /// <summary>
+    /// Whether the change is one of many, as in an import, so that its key is unlikely to change again soon. The owner
+    /// then activates no grain for the key, and caches no new proposer.
     /// </summary>
     internal bool IsBulk { get; init; }
 
     /// <summary>
-    /// If not 0, it only raises the revision of a tombstone to this number (rule R116). It is never forwarded.
+    /// Why the change discards the history of its key; none if it keeps the history (rule R135). The proposing node
+    /// also sets this, for a delete on full disks.
     /// </summary>
-    internal long TombstoneFloor { get; init; }
-
-    /// <summary>The policy of its key, which the node that proposes it sets (rule R131); null: not looked up.</summary>
-    internal HistoryRule? Policy { get; init; }
-
-    /// <summary>If not none, it drops the history of its key, for this reason (rule R135).</summary>
     internal HistoryCut DropsHistory { get; init; }
 
-    /// <summary><see cref="DropsHistory"/>, which a getdel need not say.</summary>
-    internal HistoryCut HistoryLoss => Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : DropsHistory;
-
-    /// <summary>It restores a key from a backup (rule R138).</summary>
+    /// <summary>Whether the change restores a key from a backup (rule R138).</summary>
     internal bool IsRestore { get; init; }
 
     /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
     internal ReadOnlyMemory<byte> SavedHistory { get; init; }
 
-    /// <summary>Whether it drops or restores a history.</summary>
+    /// <summary>The target revision of a <see cref="RaiseTombstone"/> request; 0 in any other change.</summary>
+    internal long TombstoneFloor { get; private init; }
+
+    // Stage 2: routing. The node that received the request sets these for each dispatch.
+
+    /// <summary>The terms and the clear epoch in which this dispatch may be applied (rule R68); null: any.</summary>
+    internal Fence? Fence { get; init; }
+
+    /// <summary>
+    /// Whether a node other than the key's owner proposes this change, to save a hop. If the key is contended, that
+    /// node forwards the change instead (rule R110).
+    /// </summary>
+    internal bool BypassesOwner { get; init; }
+
+    // Stage 3: proposing. The node that proposes the change sets these, and they are never forwarded.
+
+    /// <summary>
+    /// An upper bound for the time at which this attempt was sent, by the clocks of a majority. The entry records it
+    /// with the id, to judge later retries (rule R60). None: not recorded.
+    /// </summary>
+    internal UnixTime LastSentBy { get; init; }
+
+    /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
+    internal UnixTime ProposedAt { get; init; }
+
+    /// <summary>The history policy of the key (rule R131); null: not looked up, or the cluster never had one.</summary>
+    internal HistoryRule? Policy { get; init; }
+
+    /// <summary>The version of the retry log in which the change was looked up (rule R105); null: it was not.</summary>
+    internal LogVersion? Log { get; init; }
+
+    /// <summary>The revision up to which no attempt of this retry was applied (rule R108); 0: not known.</summary>
+    internal long AbsentUpTo { get; init; }
+
+    // The remaining members hold no state.
+
+    /// <summary>
+    /// Whether another attempt of this change may have been applied, as its client or the retry log says.
+    /// </summary>
+    internal bool IsRetry => !FirstSentAfter.IsNone;
+
+    /// <summary>
+    /// Whether this request only asks for the outcome of a change: see <see cref="ToOutcomeLookup"/>.
+    /// </summary>
+    internal bool IsOutcomeLookup => Fence is { IsClosing: true };
+
+    /// <summary>Why the key loses its history, if it does. A get-and-delete always discards the history.</summary>
+    internal HistoryCut HistoryLoss => Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : DropsHistory;
+
+    /// <summary>Whether the change drops or restores a history.</summary>
     internal bool ConcernsHistory => DropsHistory != HistoryCut.None || IsRestore || !SavedHistory.IsEmpty;
 
     /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
@@ -129,6 +157,20 @@ public sealed partial record Change
     /// <param name="start">The time from which the time to live counts.</param>
     internal Change ExpiringFrom(UnixTime start) =>
         TimeToLive == TimeSpan.Zero ? this : this with { Expiry = start.Add(TimeToLive), TimeToLive = TimeSpan.Zero };
+
+    /// <summary>
+    /// Creates the request that asks what became of this change, and keeps it from being applied later (rule R69).
+    /// Between nodes the request is encoded as a delete, which its closing fence never admits.
+    /// </summary>
+    internal Change ToOutcomeLookup(Fence closing) =>
+        Delete(Id, revision: 0) with { Fingerprint = Fingerprint, Fence = closing };
+
+    /// <summary>
+    /// Creates the request that raises the revision of a tombstone to a floor, so that the key's next value gets a
+    /// higher one (rule R116). The request changes no value, and is never forwarded.
+    /// </summary>
+    internal static Change RaiseTombstone(OperationId id, long floor) =>
+        Delete(id, revision: 0) with { TombstoneFloor = floor, IsBulk = true };
 
     /// <summary>Stores a value.</summary>
     public static Change Set(

@@ -49,7 +49,7 @@ internal sealed class BackgroundWork
         Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);
         _slots = operations.Transactions.Slots;
-        _expirer = new(replica, operations.Quorum, cluster, log)
+        _expirer = new(replica, operations.Maintenance, cluster, log)
         {
             IsBehind = () => !CatchUp.IsCurrent,
             Yielding = () => operations.Owners.Yielding | cluster.Replicas.Unfit,
@@ -57,9 +57,9 @@ internal sealed class BackgroundWork
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
         Verifier = new(
-            cluster, replica, operations.Quorum, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
+            cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
             stop);
-        _eraser = new(replica.Store, new(cluster, operations.Quorum), cluster)
+        _eraser = new(replica.Store, new(cluster, operations.Maintenance), cluster)
         {
             // A full replica never catches up, and erasing may be what makes room.
             IsCatchingUp = () => CatchUp.IsFilling || (replica.Store.Room == DiskRoom.Ample && !CatchUp.IsCaughtUp),

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// peer after the other, so that each record is fetched once.
 /// </summary>
 internal sealed class CatchUpService(
-    PeerLinks links, Replica replica, QuorumOperations store, ClusterContext cluster, Voters voters, CatchUpPace pace)
+    PeerLinks links, Replica replica, KeyMaintenance store, ClusterContext cluster, Voters voters, CatchUpPace pace)
 {
     private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[NodeId.Last + 1];
     private readonly List<Task> _running = [];

@@ -4,6 +4,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
@@ -41,7 +42,7 @@ internal sealed class Expirer
     private const int Parallel = 256;
 
     private readonly Replica _replica;
-    private readonly QuorumOperations _store;
+    private readonly KeyMaintenance _store;
     private readonly ClusterContext _cluster;
     private readonly ILogger _log;
     private readonly ExpiryQueue _expiries;
@@ -72,7 +73,7 @@ internal sealed class Expirer
     /// <summary>The steps back of the store's time that the last walk has taken into account.</summary>
     private int _stepsBack;
 
-    public Expirer(Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
+    public Expirer(Replica replica, KeyMaintenance store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
     {
         _replica = replica;
         _store = store;
@@ -278,7 +279,8 @@ internal sealed class Expirer
         _turns.NoteLateness(key, Now - overdue.ExpiresAt);
         // A replica that is behind holds many values that were renewed or deleted since. A read finds that out without
         // the prepare and the write of a failed delete. The replicas that have the later entry take care of it.
-        if (IsBehind() && (await _store.TryReadEntryAsync(key))?.Entry?.Revision > overdue.Revision)
+        if (IsBehind()
+            && (await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline))?.Entry?.Revision > overdue.Revision)
             _walk.CountOutdated();
         else if (await _store.ExpireAsync(key, overdue) is WriteResult.Committed)
             _walk.CountExpired();

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Background;
 /// Erases tombstones on all voters once every voter holds exactly them (rule R28). A majority is not enough: the last
 /// replica may hold an older value, which would come back.
 /// </summary>
-internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations store)
+internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance store)
 {
     /// <summary>Whether tombstones can be erased at present.</summary>
     public bool ReachesAllVoters => CanErase(cluster.Replicas.Quorum);

@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="isScrubbing">Whether this node reads its whole disk at present: then it does not begin.</param>
 /// <param name="stop">Canceled when the node stops.</param>
 internal sealed class Verifier(
-    ClusterContext cluster, Replica replica, QuorumOperations store, long rate, Func<bool> isScrubbing, ILogger log,
+    ClusterContext cluster, Replica replica, KeyMaintenance store, long rate, Func<bool> isScrubbing, ILogger log,
     CancellationToken stop)
 {
     /// <summary>The time from the beginning of one comparison to that of the next.</summary>

@@ -115,7 +115,7 @@ internal sealed class VoterChangeDriver(
     private async Task<bool> HandOverAsync(ClusterConfiguration mine)
     {
         if (catchUp.IsBehind) return false;
-        var handover = _handover ??= new(cluster, mine, operations.Quorum.RepairAsync) { PageRows = PageRows };
+        var handover = _handover ??= new(cluster, mine, operations.Maintenance.RepairAsync) { PageRows = PageRows };
         if (!handover.IsDone) return (_problem = await handover.StepAsync()) is null;
         if (!_isDrained) await Task.WhenAll((mine.Current - mine.Target).ToArray().Select(DrainAsync));
         _isDrained = true; // only once: while the decision fails, the old voters must serve

@@ -2,6 +2,7 @@ using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Histories;
 using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Operations.Snapshots;
 using OrleansKv.Replication.Operations.Transactions;
@@ -14,24 +15,31 @@ namespace OrleansKv.Replication.Operations;
 internal sealed class NodeOperations
 {
     public NodeOperations(
-        ClusterContext cluster, Replica replica, PeerLinks links, QuorumOperations quorum, KeyOwners owners)
+        ClusterContext cluster, Replica replica, PeerLinks links, LocalProposers proposers, KeyOperations keys,
+        KeyMaintenance maintenance, KeyOwners owners)
     {
-        Quorum = quorum;
+        Keys = keys;
+        Maintenance = maintenance;
+        Clearing = new(cluster);
         Owners = owners;
-        OwnerClient = new(cluster, owners, quorum, links, new(replica), replica.Rows);
-        OwnerServer = new(cluster, quorum);
+        OwnerClient = new(cluster, owners, keys, links, new(replica), replica.Rows);
+        OwnerServer = new(cluster, keys);
         Dispatcher = new(cluster, owners, OwnerClient);
-        Reads = new(cluster, owners, quorum.Proposers, quorum, OwnerClient);
-        Transactions = new(cluster, replica, OwnerClient, quorum, Dispatcher);
+        Reads = new(cluster, owners, proposers, keys, OwnerClient);
+        Transactions = new(cluster, replica, OwnerClient, keys, proposers, Dispatcher);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
-        Histories = new(cluster, quorum, OwnerClient, Reads, Lister.Scan);
+        Histories = new(cluster, keys, OwnerClient, Reads, Lister.Scan);
         Snapshots = new(cluster, replica);
         Messages = new(cluster);
         Gate = new(cluster);
     }
 
-    public QuorumOperations Quorum { get; }
+    public KeyOperations Keys { get; }
+
+    public KeyMaintenance Maintenance { get; }
+
+    public Clearing Clearing { get; }
 
     public KeyOwners Owners { get; }
 

@@ -2,6 +2,7 @@ using OrleansKv.Backups;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
@@ -16,6 +17,8 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class NodeStore : INodeStore
 {
+    private static readonly ReadResult DiskFailed = new ReadResult.Unavailable("The disk of this node cannot be read.");
+
     private readonly ClusterContext _cluster;
     private readonly Replica _replica;
     private readonly NodeOperations _parts;
@@ -100,7 +103,7 @@ public sealed class NodeStore : INodeStore
         ClearAsync(revisionFloor, null, cancellationToken);
 
     public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
-        _parts.Quorum.BeginClearAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _parts.Clearing.BeginAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         ClearAsync(0, epoch, cancellationToken);
@@ -126,7 +129,7 @@ public sealed class NodeStore : INodeStore
 
     public ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
-        new(new FloorRaise(_cluster, _parts.Quorum, floor, prefix).RunAsync(cursor, cancellationToken));
+        new(new FloorRaise(_cluster, _parts.Keys, floor, prefix).RunAsync(cursor, cancellationToken));
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
@@ -141,10 +144,17 @@ public sealed class NodeStore : INodeStore
         if (_replica.Rows.IsCold(key) && !await _replica.Rows.FetchAsync(key, _cluster.Clock, _cluster.Clock.Deadline))
             return new ReadResult.Unavailable(RowFetching.TooSlow.Reason);
         if (_replica.Store.Room < DiskRoom.Full || !_cluster.Replicas.ReachesMajority)
-            return _parts.Quorum.ReadLocal(key);
+            return ReadOwnReplica(key);
         var read = await _parts.Reads.GetAsync(key, _cluster.Clock.RoundEnd).WaitAsync(cancellation);
         if (read is ReadResult.Found found) return found with { Confirmed = false };
-        return read is ReadResult.Unavailable ? _parts.Quorum.ReadLocal(key) : read;
+        return read is ReadResult.Unavailable ? ReadOwnReplica(key) : read;
+    }
+
+    /// <summary>Reads the value in this node's replica, which may be stale, or never be chosen.</summary>
+    private ReadResult ReadOwnReplica(Key key)
+    {
+        if (_cluster.Refusals.NotServing is { } outside) return new ReadResult.Unavailable(outside.Reason);
+        return _replica.TryRead(_ => KeyOperations.ResultOf(_replica.ReadLocal(key), confirmed: false)) ?? DiskFailed;
     }
 
     private async ValueTask<WriteResult> ClearAsync(
@@ -156,7 +166,7 @@ public sealed class NodeStore : INodeStore
         try
         {
             return result = _gate.WriteRefusal
-                ?? await _parts.Quorum.ClearAsync(revisionFloor, deadline, epoch).WaitAsync(cancellationToken);
+                ?? await _parts.Clearing.RunAsync(revisionFloor, epoch, deadline).WaitAsync(cancellationToken);
         }
         finally
         {

@@ -1,6 +1,7 @@
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
@@ -16,21 +17,24 @@ namespace OrleansKv.Replication.Operations;
 public sealed class SystemKeys : ISystemStore
 {
     private readonly ClusterContext _cluster;
-    private readonly QuorumOperations _store;
+    private readonly Replica _replica;
+    private readonly KeyOperations _keys;
     private readonly KeyLister _lister;
 
-    internal SystemKeys(ClusterContext cluster, QuorumOperations store)
+    internal SystemKeys(ClusterContext cluster, Replica replica, KeyOperations keys)
     {
-        (_cluster, _store) = (cluster, store);
-        _lister = new(cluster, key => store.ReadAsync(key, cluster.Clock.Deadline));
+        _cluster = cluster;
+        _replica = replica;
+        _keys = keys;
+        _lister = new(cluster, key => keys.GetAsync(key, cluster.Clock.Deadline));
     }
 
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
-        _store.ReadAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _keys.GetAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     /// <summary>What this node's replica has, without asking others: it may be old, or never be chosen.</summary>
-    public Value? Peek(string name) => _store.Peek(KeyOf(name));
+    public Value? Peek(string name) => _replica.TryReadRow(KeyOf(name), out var row) ? row?.Entry?.Value : null;
 
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
@@ -70,7 +74,7 @@ public sealed class SystemKeys : ISystemStore
     }
 
     private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
-        _store.ChangeAsync(KeyOf(name), change, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _keys.ChangeAsync(KeyOf(name), change, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
     private static Key KeyOf(string name) =>

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -143,7 +143,7 @@ internal sealed class CoalescedReads(
 /// Reads the chosen entry of a key and settles what this replica holds: the entry that the replica held when the read
 /// started is either part of the result, or can no longer be chosen.
 /// </summary>
-internal sealed class SettlingReader(QuorumOperations store, Replica replica, ClusterContext cluster)
+internal sealed class SettlingReader(KeyOperations store, Replica replica, ClusterContext cluster)
 {
     /// <summary>
     /// Between two quorum reads, in milliseconds: usually an accept is in flight and arrives meanwhile. On a fast

@@ -36,7 +36,7 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         (_replica, _cluster, _configuration) = (replica, cluster, configuration);
         _isStalled = isStalled;
-        var settling = new SettlingReader(operations.Quorum, replica, cluster);
+        var settling = new SettlingReader(operations.Keys, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
         _feed = new(replica, cluster, _turns, _reads, CatchUpProgress, log);
         var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);

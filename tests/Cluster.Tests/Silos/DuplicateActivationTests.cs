@@ -39,7 +39,7 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
             using var proposer = new KeyProposer(key, node.Host.Cluster);
             var operations = new KeyOperations(node.Host.Cluster, proposer);
             await history.IncrementAsync(
-                $"{node.Id}", Increments, () => operations.ReadAsync(key, node.Host.Cluster.Clock.Deadline),
+                $"{node.Id}", Increments, () => operations.ReadByProposingAsync(key, node.Host.Cluster.Clock.Deadline),
                 (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Cluster.Clock.Deadline));
         }));
 

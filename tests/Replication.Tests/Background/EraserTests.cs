@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Maintenance;
 
 namespace OrleansKv.Replication.Background;
 
@@ -12,7 +13,7 @@ public sealed class EraserTests : IDisposable
 
     public EraserTests()
     {
-        _tombstones = new(_three.Cluster, _three.Store);
+        _tombstones = new(_three.Cluster, _three.Maintenance);
         _eraser = new(_three.Own, _tombstones, _three.Cluster);
     }
 
@@ -123,7 +124,7 @@ public sealed class EraserTests : IDisposable
         var key = Kept("k");
         await _three.SetAsync(key);
         await _three.SettleAsync(key);
-        await _three.Store.ClearAsync(0, _three.Cluster.Clock.Deadline);
+        await new Clearing(_three.Cluster).RunAsync(0, null, _three.Cluster.Clock.Deadline);
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
         _three.Cut(2);

@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -23,7 +24,9 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
         Cluster = new(
             this, new FixedLinks([.. _links]), this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, 1, new(),
             new());
-        Store = new(Cluster, OwnReplica, new(Cluster, new(Cluster, OwnReplica, Limits.IdleProposerBytes)));
+        var proposers = new LocalProposers(Cluster, new(Cluster, OwnReplica, Limits.IdleProposerBytes));
+        Store = new(Cluster, proposers);
+        Maintenance = new(Cluster, Store, proposers);
     }
 
     public const int Grace = 10_000;
@@ -32,7 +35,9 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 
     public ClusterContext Cluster { get; }
 
-    public QuorumOperations Store { get; }
+    public KeyOperations Store { get; }
+
+    public KeyMaintenance Maintenance { get; }
 
     public Replica OwnReplica => _links[0].Replica;
 
@@ -79,7 +84,7 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     /// <summary>Waits until all replicas that are not cut hold what was chosen last.</summary>
     public async Task SettleAsync(Key key)
     {
-        Assert.True(await Store.RepairAsync(key));
+        Assert.True(await Maintenance.RepairAsync(key));
         var deadline = Environment.TickCount64 + Poll.Patience.TotalMilliseconds;
         var reached = _links.Where(l => l.IsReachable).ToArray();
         while (reached.Select(l => l.Replica.Store.Read(key)?.Accepted).Distinct().Count() > 1)

@@ -87,7 +87,7 @@ public sealed class ClockTests : IDisposable
             var refusal = Assert.IsType<WriteResult.NotApplied>(await _bench.PassUntilAsync(changing));
             Assert.Contains("clocks", refusal.Reason);
         }
-        Assert.IsType<ReadResult.Absent>(await _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline));
+        Assert.IsType<ReadResult.Absent>(await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline));
     }
 
     private Change Lasting(string text, long ttl) => _bench.Set(text) with { Ttl = ttl };
@@ -97,5 +97,5 @@ public sealed class ClockTests : IDisposable
     private Task<WriteResult> ChangeAsync(Change change) =>
         _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline).Soon();
 }

@@ -47,7 +47,7 @@ public sealed class KeyOperationsTests : IDisposable
             request is PeerRequest.Protocol { Request: Request.Accept }
                 ? new PeerReply.Unreachable("lost")
                 : null;
-        var reading = _operations.ReadAsync(Key.From("k"), _bench.Cluster.Clock.Deadline);
+        var reading = _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline);
         while (!reading.IsCompleted && _bench.Cluster.Clock.Now < 10_000) _bench.Pass(50);
         Assert.IsType<ReadResult.Unavailable>(await reading.Soon());
     }
@@ -128,7 +128,7 @@ public sealed class KeyOperationsTests : IDisposable
     private Task<WriteResult> ChangeAsync(Change change) =>
         _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {

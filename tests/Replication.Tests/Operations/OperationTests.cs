@@ -114,5 +114,5 @@ public sealed class OperationTests : IDisposable
         _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
     private async Task<Value?> ValueAsync() =>
-        (await _operations.ReadAsync(K, _bench.Cluster.Clock.Deadline).Soon()).OrThrow()?.Value;
+        (await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline).Soon()).OrThrow()?.Value;
 }

@@ -54,7 +54,7 @@ internal static class TransactionMutants
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
             """
-            if (await QuorumRead.RunAsync(cluster, execution.SlotKey, new(cluster.Clock.Now + 5)) is var read
+            if (await Reads.QuorumRead.RunAsync(cluster, execution.SlotKey, new(cluster.Clock.Now + 5)) is var read
                 && !(read?.Entry?.Revision > execution.Revision))
             """)),
         Wrong("a release ignores the base", "ALateLockWritesNothing",

@@ -137,7 +137,7 @@ internal static class RetryScenarios
     {
         var (owner, _) = s.RetryElsewhere(Increment("i"));
         s.Do(s.Other(owner), host =>
-            host.Operations.Quorum.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Clock.Deadline));
+            host.Operations.Keys.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(Counter) is null));
         Expect(Forgotten, s.Send(owner, Increment("i")), "the first attempt");
     }
@@ -260,7 +260,7 @@ internal static class RetryScenarios
         var note = RetryLogPage.Appendix([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)]);
         byte[] bytes = [1, 0, .. note.Bytes.Span]; // the first clear epoch, which has no time
         var old = new Value(bytes, Value.Binary);
-        s.Do(s.A, host => host.Operations.Quorum.ChangeAsync(
+        s.Do(s.A, host => host.Operations.Keys.ChangeAsync(
             RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Cluster.Clock.Deadline));
         s.Succeed(s.B, Increment("new"), age: 10);
         var log = s.Do(s.C, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!;

@@ -225,7 +225,7 @@ internal static class WrongTimeScenarios
             s.C.Start();
             s.Until("C knows two clocks", () => s.C.Host is { IsReady: true, Cluster.StoreTime.Median.IsKnown: true });
             var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)) with { Ttl = 30_000 };
-            return s.Begin(s.C, host => host.Operations.Quorum.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+            return s.Begin(s.C, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
         }
     }
 

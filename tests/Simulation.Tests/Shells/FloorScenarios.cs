@@ -40,7 +40,7 @@ internal static class FloorScenarios
         var all = s.B.Host!.Cluster;
         var withoutA = all.With(new WithoutNode(all.Replicas, s.A.Id, isBack), all.Terms, all.Node);
         var page =
-            s.Do(s.B, host => new FloorRaise(withoutA, host.Operations.Quorum, Floor, "").RunAsync(null, default));
+            s.Do(s.B, host => new FloorRaise(withoutA, host.Operations.Keys, Floor, "").RunAsync(null, default));
         Expect((null, 0L), (page.Error, s.A.Disk.Content.State.Floor.Revision), "a raise that A has missed");
         Expect($"{s.A.Id}", string.Join(' ', page.Unreached), "the nodes that the raise did not reach");
         return [.. Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).Where(key => s.World.OwnerOf(key) == s.A)];

@@ -70,7 +70,7 @@ internal static class HistoryScenarios
     private static void PutAt(this TransactionScript s, ShellNode node, int value)
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(value));
-        var result = s.Do(node, host => host.Operations.Quorum.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+        var result = s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
         Expect(true, result is WriteResult.Committed, $"a put ends as {result}");
     }
 

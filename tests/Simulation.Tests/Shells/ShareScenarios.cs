@@ -176,7 +176,7 @@ internal static class ShareScenarios
         var key = KeysOf(s, s.A)[0];
         s.Put(key, 1);
         var rival = Change.Set(s.World.NewId(), Attempt.ValueOf(2));
-        s.Do(s.B, host => host.Operations.Quorum.ChangeAsync(key, rival, host.Cluster.Clock.Deadline));
+        s.Do(s.B, host => host.Operations.Keys.ChangeAsync(key, rival, host.Cluster.Clock.Deadline));
         s.Pass(20);
         s.A.Host!.Cluster.Share = null;
         s.Until("the term is renewed", () => s.A.Host.Cluster.Share is not null);

@@ -28,7 +28,7 @@ internal sealed class ShellRequests(ShellWorld world)
             received = host.Cluster.StoreTime.Median.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Operations.Quorum.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change),
+                : host.Operations.Keys.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change),
                     host.Cluster.Clock.Deadline);
         });
 
@@ -69,7 +69,7 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, End, () => End(new ReadResult.Unavailable("No answer.")));
         call.Send(node, Patience(), isRouted ? null : Limit, host => isRouted
             ? host.Store.GetAsync(key, Consistency.Linearizable, CancellationToken.None).AsTask()
-            : host.Operations.Quorum.ReadAsync(key, host.Cluster.Clock.Deadline));
+            : host.Operations.Keys.GetAsync(key, host.Cluster.Clock.Deadline));
 
         void End(ReadResult result)
         {

@@ -212,7 +212,7 @@ internal static class TransactionScenarios
         var owner = Rendezvous.Owner(s.X.Text, [.. s.World.Nodes.Select(node => node.Id)]);
         s.Lock(holder, s.X);
         var waiting = s.Begin(s.World.Nodes.First(node => node.Id != owner), host =>
-            host.Operations.Quorum.Operations.StepAsync(s.X, TakeFor(stray), host.Cluster.Clock.Deadline));
+            host.Operations.Keys.StepAsync(s.X, TakeFor(stray), host.Cluster.Clock.Deadline));
         s.Pass(10);
         s.Begin(s.A, host => host.Operations.OwnerClient.StepAsync(s.X, TakeFor(next), host.Cluster.Clock.Deadline));
         s.Pass(10);
@@ -261,7 +261,7 @@ internal static class TransactionScenarios
         s.Open();
         var shown = s.Do(s.A, host => LockResolver.VisibleAsync(
             host.Cluster, s.X, locked, host.Cluster.Clock.Deadline,
-            () => host.Operations.Quorum.TryReadEntryAsync(s.X)));
+            () => host.Operations.Keys.TryReadEntryAsync(s.X)));
         Expect("1", TransactionHistory.TextOf(shown?.Entry?.Value), "what it shows");
     }
 

@@ -195,7 +195,7 @@ internal static class VoterChangeScenarios
         {
             stage.Pass(1000);
             stage.Crash(away);
-            if (stage.Ask(at, host => host.Operations.Quorum.ReadAsync(key, host.Cluster.Clock.Deadline))
+            if (stage.Ask(at, host => host.Operations.Keys.GetAsync(key, host.Cluster.Clock.Deadline))
                 is ReadResult.Found)
                 throw new Violation(key, $"{at} reads without {away}");
             stage.Start(away);

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Replication.Operations.Histories;
@@ -10,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// them again (rule R145).
 /// </summary>
 /// <remarks>A log of earlier policies would make the change quicker, but needs a new stored format.</remarks>
-internal sealed class HiddenRevisions(ClusterContext cluster, QuorumOperations here, IHistoryStore histories)
+internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations operations, IHistoryStore histories)
 {
     /// <summary>Keys that are trimmed together. A page also ends early when it is large.</summary>
     private const int Parallel = 256;
@@ -44,7 +43,7 @@ internal sealed class HiddenRevisions(ClusterContext cluster, QuorumOperations h
             // Another edit may have ended meanwhile, and what its policy keeps must stay.
             if (await cluster.GetPoliciesAsync(cluster.Clock.Deadline) is not { } policies) return false;
             var trim = new LockStep.Trim(Purges: false, cluster.StoreTime.Median.Earliest);
-            var ends = await Task.WhenAll(chunk.Select(listed => here.StepAsync(
+            var ends = await Task.WhenAll(chunk.Select(listed => operations.TryStepAsync(
                 listed.Key, trim with { Policy = policies.RuleOf(listed.Key) }, cluster.Clock.Deadline)));
             if (!ends.All(end => end.Result is WriteResult.Committed)) return false;
         }

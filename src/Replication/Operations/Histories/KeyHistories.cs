@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Reads, lists and purges histories. Only chosen entries are read (rule R133).</summary>
 internal sealed class KeyHistories(
-    ClusterContext cluster, QuorumOperations here, OwnerClient ownerClient, KeyReads reads, QuorumScan scan)
+    ClusterContext cluster, KeyOperations operations, OwnerClient ownerClient, KeyReads reads, QuorumScan scan)
     : IHistoryStore
 {
     /// <summary>Keys of a page that are read by themselves at a time; each may have 1 MiB.</summary>
@@ -63,7 +63,8 @@ internal sealed class KeyHistories(
         var deadline = cluster.Clock.Deadline;
         var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
         if (table is not { Policies.Count: > 0 }) return table;
-        if (await here.BeginClearAsync(deadline) is not WriteResult.Committed { Revision: var epoch }) return null;
+        var current = await new Clearing(cluster).BeginAsync(deadline);
+        if (current is not WriteResult.Committed { Revision: var epoch }) return null;
         if (epoch == ReplicaState.Initial.Epoch) return table;
         var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);
         if (log is null) return null;
@@ -74,7 +75,7 @@ internal sealed class KeyHistories(
 
     public Task<WriteResult> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken) =>
-        new PolicyEdits(cluster, here, new(cluster, here, this)).RunAsync(edit, cancellationToken)
+        new PolicyEdits(cluster, operations, new(cluster, operations, this)).RunAsync(edit, cancellationToken)
             .WaitAsync(cancellationToken);
 
     /// <summary>It ends early when it is large, or has taken half the time of an operation.</summary>
@@ -112,7 +113,7 @@ internal sealed class KeyHistories(
             if (read?.Entry is { Lock: not null } locked)
                 read = await LockResolver.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
             if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
-            if (await here.Operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
+            if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;
 

@@ -1,12 +1,11 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
-internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here, HiddenRevisions hidden)
+internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden)
 {
     /// <summary>Milliseconds between two looks at the reports of the peers.</summary>
     private const int Pause = 20;
@@ -55,7 +54,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, QuorumOperations here,
             var unchanged = table.Version == 0 ? Condition.Absent : Condition.At(table.Version);
             var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);
             var sentAt = cluster.Time.GetTimestamp();
-            var result = await here.ChangeAsync(PolicyTable.Key, change, deadline);
+            var result = await operations.ChangeAsync(PolicyTable.Key, change, deadline);
             if (result is WriteResult.Committed committed)
             {
                 cluster.Policies.Keep(PolicyTable.Read(bytes, committed.Revision), sentAt);

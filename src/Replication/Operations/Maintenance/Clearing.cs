@@ -32,6 +32,7 @@ internal sealed class Clearing(ClusterContext cluster)
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
     public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, Deadline deadline)
     {
+        if (cluster.Refusals.NoVote is { } noVote) return noVote;
         if (cluster.Replicas.LacksMajority)
             return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);

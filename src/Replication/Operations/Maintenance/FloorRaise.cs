@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
 /// </summary>
 /// <param name="prefix">The keys whose tombstones are lifted: ordinary ones, or those of an application.</param>
-internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, long floor, string prefix)
+internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, long floor, string prefix)
 {
     /// <summary>Few enough to be lifted before a client gives up on its request.</summary>
     internal const int PageRows = 256;
@@ -102,13 +102,13 @@ internal sealed class FloorRaise(ClusterContext cluster, QuorumOperations keys, 
         {
             if (entry.Revision >= floor || !(entry.IsTombstone || cluster.StoreTime.IsDue(entry))) return true;
             // A read lets the overdue value expire.
-            if (!entry.IsTombstone && await keys.ReadAsync(key, cluster.Clock.Deadline) is ReadResult.Unavailable)
+            if (!entry.IsTombstone && await keys.GetAsync(key, cluster.Clock.Deadline) is ReadResult.Unavailable)
                 return false;
         }
         using var proposer = new KeyProposer(key, cluster);
-        var lift = Change.Delete(cluster.Ids.Next(), revision: 0) with { TombstoneFloor = floor, IsBulk = true };
-        return await proposer.ProposeAsync(lift, cluster.Clock.Deadline) is (WriteResult.Committed, { } lifted)
-            && (lifted.Revision >= floor || !cluster.StoreTime.IsDue(lifted));
+        var raise = Change.RaiseTombstone(cluster.Ids.Next(), floor);
+        return await proposer.ProposeAsync(raise, cluster.Clock.Deadline) is (WriteResult.Committed, { } raised)
+            && (raised.Revision >= floor || !cluster.StoreTime.IsDue(raised));
     }
 
     /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>

@@ -34,7 +34,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     /// <returns>Null if the call needs no turn.</returns>
     public Turn? Join(Key key, ProposerCall call)
     {
-        if (call.Step is LockStep.Release || call.Change?.Fence is { IsClosing: true }) return null;
+        if (call.Step is LockStep.Release || call.Change is { IsOutcomeLookup: true }) return null;
         if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps) return null;
         if (!own.TryReadRow(key, out var row) || row?.Entry is not { Lock: null, Bytes: > SmallEntry }) return null;
         lock (_gate)

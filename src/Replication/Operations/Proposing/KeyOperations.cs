@@ -5,48 +5,79 @@ using OrleansKv.Replication.Operations.Reads;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Reads and changes through proposers. An overdue entry expires first, by a chosen tombstone.
+/// Changes and reads single keys at this node, once routing has chosen it. A proposer knows neither the clocks nor
+/// other keys, so this class supplies the time, the history policy and the retry log, and deletes an expired value
+/// before anything builds on it.
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
     internal static readonly WriteResult ClocksUnknown =
         new WriteResult.NotApplied("The clocks of a majority of the nodes are not known yet.");
 
+    /// <summary>Proposes a change, and proposes it again whenever the proposer lacked something to decide it.</summary>
     public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
     {
+        // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
+        // because one slow clock would make the change look older than its own first attempt (rule R60).
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
         cluster.Agreement.NoteStamp(change.Fence?.Mark.Milliseconds ?? 0, now);
         change = Stamped(change, now).ExpiringFrom(new(now));
+
+        // Without the current policy, the change could discard a value that the history must keep (rule R132).
         if (await cluster.WithPolicyAsync(key, change, deadline) is not { } covered) return cluster.Refusals.Unanswered;
         change = covered;
+
         var usesLog = UsesLog(key, change);
-        for (Entry[] seen = []; ;)
+        Entry[] seen = []; // the entry, if any, for which the proposer found the retry log too old
+        while (true)
         {
-            if (usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry))))
+            // Even a first attempt consults the retry log: its retry may have overtaken it (rule R105).
+            var needsLookup = usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry)));
+            if (needsLookup)
             {
                 if (await cluster.GetRetryLogAsync([change], seen, deadline) is not { } log)
                     return cluster.Refusals.Unanswered;
                 change = cluster.RetryLog.LookUp(log, change);
+
+                // The log had no room for this retry. If it were applied without a note, a delayed first attempt could
+                // be applied as well (rule R104). It can still get the result of an earlier attempt.
                 if (log.Lacks(change))
-                    return cluster.RetryLog.Counted(
-                        await FindAsync(key, change, deadline) ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
+                {
+                    var known = await FindAsync(key, change, deadline);
+                    return cluster.RetryLog.Counted(known ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
+                }
             }
             change = cluster.RetryLog.WithoutDoubtfulDate(change);
+
+            // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19).
             if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             var (result, chosen) = proposed;
-            if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind }) seen = [chosen!];
-            else if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRetry)
+            if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
             {
-                // The log does not know of this clear, which may have taken the change's own accept.
+                seen = [chosen!];
+                continue;
+            }
+
+            // The entry no longer tells what became of earlier attempts. The retry is proposed again only if the ids
+            // that the replicas have kept prove that none was applied (rule R108).
+            if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRetry)
+            {
+                // The log does not know of this clear, which may have removed the change's own accept.
                 if (change.Log!.Epoch < chosen!.Epoch) return result;
                 if (await EarlierAttempts.FindAsync(cluster, key, change, chosen, deadline) is { } earlier)
                     return earlier;
                 change = change with { AbsentUpTo = chosen.Revision };
+                continue;
             }
-            else if (result is WriteResult.InsufficientStorage && (change.IsRetry || change.Fingerprint != 0))
+
+            // "Disk full" says that nothing was changed, which is false if an earlier attempt succeeded (rule R109).
+            var mayHaveEarlierAttempt = change.IsRetry || change.Fingerprint != 0;
+            if (result is WriteResult.InsufficientStorage && mayHaveEarlierAttempt)
                 return await FindAsync(key, change, deadline) ?? result;
-            else if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
+
+            // An expired value must not fail a change. It is deleted, and the change is judged again (rule R25).
+            if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!result.MetOverdue()) return result;
         }
     }
@@ -70,8 +101,53 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
     }
 
-    /// <summary>Reads with proof: a confirm of the term, or an identity change.</summary>
-    public async Task<ReadResult> ReadAsync(Key key, Deadline deadline)
+    /// <summary>
+    /// Runs <see cref="StepAsync"/>, and reports an exception as an unknown outcome. A transaction needs a result for
+    /// every step, or it would never release its other keys.
+    /// </summary>
+    internal async Task<Proposed> TryStepAsync(Key key, LockStep? step, Deadline deadline)
+    {
+        try
+        {
+            return await StepAsync(key, step, deadline);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new(new WriteResult.Unknown($"The key's proposer did not answer ({e.GetType().Name})."), null);
+        }
+    }
+
+    /// <summary>Reads a key linearizably: from a majority, or through the proposer if the replicas disagree.</summary>
+    public async Task<ReadResult> GetAsync(Key key, Deadline deadline) =>
+        await ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
+        ?? await ReadByProposingAsync(key, deadline);
+
+    /// <summary>
+    /// Turns a chosen entry into the result of a get: resolves its lock, and deletes an expired value.
+    /// </summary>
+    /// <returns>Null if no entry is proven chosen, or the key must be read again.</returns>
+    internal async ValueTask<ReadResult?> ResultAsync(Key key, ProvenEntry? read, Deadline deadline)
+    {
+        if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
+        return read is null ? null : await ResultOrExpireAsync(key, read.Entry, deadline);
+    }
+
+    /// <summary>Reads the chosen entry, which may be a tombstone, from a majority and without a disk write.</summary>
+    /// <returns>Null if no majority agrees in time.</returns>
+    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => QuorumRead.RunAsync(cluster, key, cluster.Clock.Deadline);
+
+    /// <summary>Reads the chosen entry through the proposer, which works even if the replicas disagree.</summary>
+    /// <returns>Null if no majority answered in time.</returns>
+    internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
+    {
+        var proposed = await proposer.ProposeAsync(key, null, cluster.Clock.Deadline);
+        return proposed is { Result: WriteResult.Committed, Entry: { } entry } ? new(entry) : null;
+    }
+
+    /// <summary>
+    /// Reads a key through its proposer, which has a majority confirm its term, or writes the entry back unchanged.
+    /// </summary>
+    public async Task<ReadResult> ReadByProposingAsync(Key key, Deadline deadline)
     {
         var proposed = await proposer.ProposeAsync(key, null, deadline);
         if (proposed.Entry is { Lock: not null } locked)
@@ -84,7 +160,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         return proposed.Result switch
         {
             WriteResult.Committed =>
-                await ResultOrExpireAsync(key, proposed.Entry, deadline) ?? await ReadAsync(key, deadline),
+                await ResultOrExpireAsync(key, proposed.Entry, deadline)
+                ?? await ReadByProposingAsync(key, deadline),
             WriteResult.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
             _ => new ReadResult.Unavailable(Refusals.NoAnswer),
         };
@@ -139,9 +216,14 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             ? entry
             : null;
 
-    private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline) =>
-        await cluster.WaitForClocksAsync(deadline) is not { } now ? ClocksUnknown
-        : await cluster.WithPolicyAsync(key, Stamped(Expiry(cluster, overdue), now), deadline) is { } expiry
-            ? (await proposer.ProposeAsync(key, expiry, deadline)).Result
-            : cluster.Refusals.Unanswered;
+    private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline)
+    {
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
+        var expiry = await cluster.WithPolicyAsync(key, Stamped(Expiry(cluster, overdue), now), deadline);
+        if (expiry is null) return cluster.Refusals.Unanswered;
+        return (await proposer.ProposeAsync(key, expiry, deadline)).Result;
+    }
+
+    private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
+        LockResolver.VisibleAsync(cluster, key, locked, deadline, () => QuorumRead.RunAsync(cluster, key, deadline));
 }

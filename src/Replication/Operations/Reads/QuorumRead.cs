@@ -263,13 +263,3 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             }.Start();
     }
 }
-
-/// <param name="Entry">The chosen entry; null if the key is proven to have none.</param>
-public sealed record ProvenEntry(Entry? Entry)
-{
-    /// <summary>The clear epoch in which it was proven.</summary>
-    public long Epoch { get; init; } = Entry?.Epoch ?? 0;
-
-    /// <summary>Whether the key's grain gave one of the answers.</summary>
-    internal bool IsByGrain { get; init; }
-}

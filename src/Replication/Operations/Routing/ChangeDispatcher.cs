@@ -80,11 +80,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         if (doubt.Unknown.IsForgotten && await IsNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
-        var lookup = Change.Delete(doubt.Change.Id, revision: 0) with
-        {
-            Fingerprint = doubt.Change.Fingerprint,
-            Fence = closing,
-        };
+        var lookup = doubt.Change.ToOutcomeLookup(closing);
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
         {

@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
@@ -16,21 +15,21 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Gets do not share reads: on a busy key the accepts take most of the time, even with nine gets for each put.
 /// </remarks>
 internal sealed class KeyReads(
-    ClusterContext cluster, KeyOwners owners, LocalProposers local, QuorumOperations here, OwnerClient ownerClient)
+    ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
 {
     /// <summary>A client's get.</summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
         var read = await AskAsync(key, deadline).OffScheduler();
         cluster.Rounds.CountGet(read is { IsByGrain: true });
-        return await here.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
+        return await operations.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
     }
 
     /// <summary>Reads a key of a listing, without its grain unless the replicas disagree.</summary>
     public async Task<ReadResult> ReadListedAsync(Key key)
     {
         var deadline = cluster.Clock.Deadline;
-        return await here.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
+        return await operations.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
             ?? await ownerClient.ReadAsync(key, deadline);
     }
 

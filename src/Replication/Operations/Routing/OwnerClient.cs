@@ -2,7 +2,6 @@ using System.Diagnostics;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -14,7 +13,7 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// <see cref="OwnerServer"/> is the other end.
 /// </summary>
 internal sealed class OwnerClient(
-    ClusterContext cluster, KeyOwners owners, QuorumOperations here, PeerLinks links, SoleWriters writers,
+    ClusterContext cluster, KeyOwners owners, KeyOperations operations, PeerLinks links, SoleWriters writers,
     RowFetcher rows)
 {
     /// <summary>How long an owner may answer after the deadline: an answer is better than a timeout.</summary>
@@ -25,7 +24,7 @@ internal sealed class OwnerClient(
 
     public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
-        if (owner == cluster.Self) return here.ChangeAsync(key, change, deadline);
+        if (owner == cluster.Self) return operations.ChangeAsync(key, change, deadline);
         var mayBypass = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
         if (!mayBypass || cluster.Replicas.Slow.Contains(cluster.Self))
             return ChangeAtAsync(owner, key, change, deadline);
@@ -38,7 +37,7 @@ internal sealed class OwnerClient(
     public async Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
         await SendAsync(owners.OwnerOf(key), new PeerRequest.Forward(key, null, 0), deadline) is PeerReply.Shown shown
             ? shown.Result
-            : await here.ReadByProposingAsync(key, deadline);
+            : await operations.ReadByProposingAsync(key, deadline);
 
     /// <summary>Repeats a step of a transaction until it has a result, without the nodes that fail.</summary>
     /// <param name="step">Null: reads the chosen entry.</param>
@@ -49,7 +48,7 @@ internal sealed class OwnerClient(
         {
             var owner = owners.OwnerOf(key, failed);
             var proposed = await (owner == cluster.Self
-                ? here.StepAsync(key, step, deadline)
+                ? operations.TryStepAsync(key, step, deadline)
                 : StepAtAsync(owner, key, step, deadline));
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
@@ -84,7 +83,7 @@ internal sealed class OwnerClient(
 
     private async Task<WriteResult> BypassOwnerAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
-        var result = await here.ChangeAsync(key, change with { BypassesOwner = true }, deadline);
+        var result = await operations.ChangeAsync(key, change with { BypassesOwner = true }, deadline);
         return result is WriteResult.NotApplied { Cause: Cause.AskOwner }
             ? await ChangeAtAsync(owner, key, change, deadline)
             : result;
@@ -93,7 +92,7 @@ internal sealed class OwnerClient(
     private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
         {
-            null => await here.ChangeAsync(key, change, deadline),
+            null => await operations.ChangeAsync(key, change, deadline),
             PeerReply.Written written => written.Result,
             _ => Silent(owner),
         };

@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 
@@ -11,7 +10,7 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Carries out what peers forward to this node. It acts as the owner whatever its own view is: views differ for
 /// moments, and a second hop would not help.
 /// </summary>
-internal sealed class OwnerServer(ClusterContext cluster, QuorumOperations here)
+internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operations)
 {
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int PingDrift = 500;
@@ -29,10 +28,10 @@ internal sealed class OwnerServer(ClusterContext cluster, QuorumOperations here)
                 _ when cluster.Refusals.NoVote is { } noVote => Refusal(request, noVote),
                 (_, null) => Refusal(request, Refusals.TooLate),
                 (PeerRequest.Forward { Change: { } change }, { } deadline) =>
-                    new PeerReply.Written(await here.ChangeAsync(request.Key, change, deadline)),
+                    new PeerReply.Written(await operations.ChangeAsync(request.Key, change, deadline)),
                 (PeerRequest.ForwardStep { Step: var step }, { } deadline) =>
-                    Stepped(step, await here.StepAsync(request.Key, step, deadline)),
-                (_, { } deadline) => new PeerReply.Shown(await here.ReadByProposingAsync(request.Key, deadline)),
+                    Stepped(step, await operations.TryStepAsync(request.Key, step, deadline)),
+                (_, { } deadline) => new PeerReply.Shown(await operations.ReadByProposingAsync(request.Key, deadline)),
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
@@ -12,18 +11,17 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// again until it is not aborted.
 /// </summary>
 internal sealed class Coordinator(
-    ClusterContext cluster, Replica replica, OwnerClient ownerClient, QuorumOperations quorum, ChangeDispatcher dispatcher)
+    ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations,
+    LocalProposers proposers, ChangeDispatcher dispatcher)
 {
-    /// <summary>Rows that are fetched in parallel to measure them: so few that large ones stay in the cache.</summary>
-    private const int FetchedTogether = 8;
-
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
-    private readonly InstantRead _instant = new(cluster, replica, ownerClient, quorum.Operations);
+    private readonly InstantRead _instant = new(cluster, replica, ownerClient, operations);
+    private readonly TransactionSizeCheck _size = new(cluster, replica);
     private TransactionQueue? _queue;
 
-    public SlotPool Slots { get; } = new(cluster, ownerClient, quorum.Proposers);
+    public SlotPool Slots { get; } = new(cluster, ownerClient, proposers);
 
     /// <summary>The transactions that have their turn or wait for it.</summary>
     public int Queued => Queue.Count;
@@ -62,20 +60,38 @@ internal sealed class Coordinator(
         return requests.Any(log.Lacks) ? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full : null;
     }
 
+    /// <summary>
+    /// Runs a transaction under locks if it is likely to write. Otherwise reads its keys without locks, and locks them
+    /// only if that does not decide it.
+    /// </summary>
     private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
     {
-        // An earlier attempt may be what has made the keys too large (rule R109).
-        if (plan.MayWrite.Count > 0 && await RefusalOfSizeAsync(plan, deadline) is { } tooLarge)
-            return (stamp.IsRetry ? await _instant.TryAsync(plan, stamp, deadline) : null) ?? tooLarge;
-        if (plan.MayWrite.Count > 0 && await LockAsync(plan, stamp, deadline) is { } locked) return locked;
-        // A lock may know more: it finds out whether a key without an entry can have lost ids.
+        if (plan.MayWrite.Count > 0)
+        {
+            if (await _size.RefusalAsync(plan, deadline) is { } tooLarge)
+            {
+                if (!stamp.IsRetry) return tooLarge;
+
+                // An earlier attempt may be what made the keys too large. A refusal would hide its commit (rule R109).
+                return await _instant.TryAsync(plan, stamp, deadline) ?? tooLarge;
+            }
+            if (await LockAsync(plan, stamp, deadline) is { } locked) return locked;
+        }
+
+        // The transaction only reads, or its comparisons will probably fail (rule R101). An unknown outcome is not
+        // final here: a lock also finds out whether a key without an entry can have lost ids.
         if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown)
-            return read is WriteResult.NotApplied && cluster.Replicas.ReachesMajority
-                ? await RefusalOfSizeAsync(plan, cluster.Clock.RoundEnd) ?? read // large histories are a likely cause
-                : read;
+        {
+            // If the read failed although a majority is reachable, large histories are a likely cause.
+            var mayBeTooLarge = read is WriteResult.NotApplied && cluster.Replicas.ReachesMajority;
+            if (!mayBeTooLarge) return read;
+            return await _size.RefusalAsync(plan, cluster.Clock.RoundEnd) ?? read;
+        }
+
+        // Only locks can decide it now. The caller of an optional transaction runs its commands one by one instead.
         if (plan.Sharing == Sharing.Optional) return Starved;
-        return await RefusalOfSizeAsync(plan, deadline)
-            ?? await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
+        if (await _size.RefusalAsync(plan, deadline) is { } refusal) return refusal;
+        return await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 
     /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
@@ -98,43 +114,20 @@ internal sealed class Coordinator(
         var deadline = cluster.Clock.RoundEnd
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
-        if (await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline)
-            && await cluster.GetPoliciesAsync(deadline) is { } policies && await Slots.TakeAsync(deadline) is { } slot)
+        var canBegin = await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline);
+        var policies = canBegin ? await cluster.GetPoliciesAsync(deadline) : null;
+        if (policies is not null && await Slots.TakeAsync(deadline) is { } slot)
+        {
             await new GroupExecution(cluster, ownerClient, Slots, slot, group, policies).RunAsync(deadline);
-        else
-            members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-                .ForEach(member => member.SetResult(OutOfTime()));
+            return;
+        }
+
+        // Nothing was locked. Members with a later deadline return to the queue.
+        members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
+            .ForEach(member => member.SetResult(OutOfTime()));
     }
 
     private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
-
-    /// <summary>Each lock carries its whole entry, so a thousand could load a gigabyte before one answers.</summary>
-    /// <returns>Null if the keys are small enough in this node's replica, or too few to be worth reading.</returns>
-    private async ValueTask<WriteResult?> RefusalOfSizeAsync(TransactionPlan plan, Deadline deadline)
-    {
-        if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
-        var (values, bytes) = (0L, 0L);
-        foreach (var (index, key) in plan.Keys.Index())
-        {
-            if (replica.Rows.IsCold(key) && !await FetchAsync(plan.Keys.Skip(index).Take(FetchedTogether), deadline))
-                return RowFetching.TooSlow;
-            if (!replica.TryReadRow(key, out var row) || row?.Entry is not { } entry) continue;
-            if (entry.Epoch != ClearEpochs.Of(key, cluster.Terms.Epoch)) continue;
-            // An overdue value expires before it is locked, and stays only in a history.
-            var isDue = cluster.StoreTime.IsDue(entry);
-            if (!isDue) values += entry.Value?.Bytes.Length ?? 0;
-            if (!isDue || entry.History is not null) bytes += entry.Bytes;
-            if (values > plan.MaxReadBytes) return TransactionRules.TooMuchRead(plan);
-            if (bytes > plan.MaxLockedBytes) return TransactionRules.TooMuchLocked(plan);
-        }
-        return null;
-    }
-
-    private async Task<bool> FetchAsync(IEnumerable<Key> keys, Deadline deadline)
-    {
-        var fetched = await Task.WhenAll(keys.Select(key => replica.Rows.FetchAsync(key, cluster.Clock, deadline)));
-        return !fetched.Contains(false);
-    }
 
     /// <summary>A guess that saves locks on contended keys. A row that is not in memory is not contended.</summary>
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
@@ -54,27 +53,4 @@ internal sealed class TransactionGroup
         foreach (var (i, key) in member.Plan.Keys.Index())
             _writers[key] = _writers.GetValueOrDefault(key) + (member.Plan.MayWrite.Contains(i) ? 1 : 0);
     }
-}
-
-/// <summary>
-/// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
-/// null if it has turned out to be outdated: then it should not keep the keys from others.
-/// </summary>
-internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)
-    : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
-{
-    public TransactionPlan Plan => plan;
-
-    /// <summary>Has the id and the times of the transaction.</summary>
-    public Change Stamp => stamp;
-
-    public Deadline Deadline => deadline;
-
-    /// <summary>
-    /// The outcome of the member's commit. A lone caller gets it once the keys are free for its next call.
-    /// </summary>
-    public WriteResult? Outcome { get; set; }
-
-    /// <summary>Whether the member shares no execution with others.</summary>
-    public bool IsAlone { get; set; }
 }

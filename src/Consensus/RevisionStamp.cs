@@ -1,0 +1,26 @@
+using OrleansKv.Consensus.Binary;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>The revision that a change gave its key, and when.</summary>
+/// <param name="Time">Unix milliseconds; 0: not recorded.</param>
+public readonly record struct RevisionStamp(long Revision, long Time)
+{
+    /// <summary>The end of the year 9999.</summary>
+    internal const long LastTime = 253_402_300_799_999;
+
+    /// <summary>The stamp of an applied change. Its id records an unknown time as the highest number.</summary>
+    internal static RevisionStamp Of(AppliedChange change) =>
+        new(change.Revision, change.SentBy > LastTime ? 0 : change.SentBy);
+
+    internal static RevisionStamp Read(ref ByteReader from) =>
+        new RevisionStamp(from.Number(), from.Number()) is var stamp && stamp.Time <= LastTime
+            ? stamp
+            : throw new CodecException("The time of a revision is out of range.");
+
+    internal void Write(ByteWriter to)
+    {
+        to.Number(Revision);
+        to.Number(Time);
+    }
+}

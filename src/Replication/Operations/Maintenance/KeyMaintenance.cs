@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Peers;
+
+namespace OrleansKv.Replication.Operations.Maintenance;
+
+/// <summary>
+/// The writes that background work makes to single keys: expiries, trims, repairs, and the release of abandoned locks.
+/// This node proposes them itself, whichever node owns the key.
+/// </summary>
+public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, LocalProposers proposers)
+{
+    /// <summary>Deletes an overdue value (rule R25).</summary>
+    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
+        keys.ChangeAsync(key, KeyOperations.Expiry(cluster, overdue), cluster.Clock.Deadline);
+
+    /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
+    /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>
+    internal async Task TrimAsync(Key key, Entry held)
+    {
+        var deadline = cluster.Clock.Deadline;
+        if ((await cluster.GetPoliciesAsync(deadline))?.RuleOf(key) is not { } policy) return;
+        var now = cluster.StoreTime.Median.Earliest;
+        if (HistoryRules.TrimAt(held, policy) <= now)
+            await keys.TryStepAsync(key, new LockStep.Trim(Purges: false, now) { Policy = policy }, deadline);
+    }
+
+    /// <summary>Ends a long-held transaction lock for which no operation is waiting (rule R100).</summary>
+    /// <returns>Whether the lock is gone.</returns>
+    internal Task<bool> EndLockAsync(Key key, KeyLock held, bool mustEnd) =>
+        LockResolver.EndLockAsync(cluster, proposers, key, held.Execution, mustEnd);
+
+    /// <summary>
+    /// Proposes the key's entry again, so that every reachable replica stores it. Uses a new proposer: one that holds
+    /// a term would prove the entry by a confirm, and write nothing.
+    /// </summary>
+    public async Task<bool> RepairAsync(Key key)
+    {
+        using var proposer = new KeyProposer(key, cluster);
+        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is WriteResult.Committed;
+    }
+
+    /// <summary>
+    /// Proposes the entry of a key again, without adopting anything from replicas whose copies are known to be wrong
+    /// (rule R55). They still store what is proposed.
+    /// </summary>
+    internal async Task<bool> RepairAsync(Key key, IReadOnlyList<NodeId> disputed)
+    {
+        ImmutableArray<IReplicaLink> links =
+            [.. cluster.Replicas.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
+        using var proposer = new KeyProposer(key, cluster.With(new FixedLinks(links), cluster.Terms, cluster.Node));
+        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is WriteResult.Committed;
+    }
+}
