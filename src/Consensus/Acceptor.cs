@@ -42,7 +42,8 @@ public static class Acceptor
     /// <summary>What no step may do, whatever its request.</summary>
     internal static void Check(ReplicaState state, Register? row, Step step)
     {
-        var (floor, after) = (step.State.Floor, step.Row);
+        var floor = step.State.Floor;
+        var after = step.Row;
         Invariant.Check(step.State.Epoch >= state.Epoch, "the clear epoch never falls (R22)");
         Invariant.Check(
             floor.Ballot >= state.Floor.Ballot && floor.Revision >= state.Floor.Revision, "a floor never falls (R27)");
@@ -66,6 +67,8 @@ public static class Acceptor
         if (request is Request.AskEpoch) return new(state, row, new Reply.CurrentEpoch(state.Epoch));
         if (request is Request.RaiseFloor raise) return Raise(state, row, raise.Revision);
         if (request is Request.OfKey { Key.IsSystem: true }) return OnSystemKey(state, row, request);
+
+        // A sender that has missed a clear could read or write back a deleted value (rule R22).
         if (request.Epoch < state.Epoch) return new(state, row, new Reply.StaleEpoch(state.Epoch));
         return Answer(state with { Epoch = request.Epoch }, row, request);
     }
@@ -104,7 +107,10 @@ public static class Acceptor
     /// <param name="accepted">The accepted ballot on which the decision was based.</param>
     public static Step Erase(ReplicaState state, Register row, Ballot accepted)
     {
+        // The row has changed since the decision to erase it, and its new entry may be chosen by this replica's vote.
         if (row.Accepted != accepted) return new(state, row, new Reply.Rejected(row.Promised));
+
+        // The floor takes over the promise and the revision. Otherwise a late accept could bring the key back.
         var floor = new Floor(
             Ballot.Max(state.Floor.Ballot, Ballot.Max(row.Promised, row.Accepted)),
             Math.Max(state.Floor.Revision, row.Entry?.HighestRevision ?? 0));
@@ -145,6 +151,8 @@ public static class Acceptor
     {
         var state = Divided(before, m.Voters);
         var promised = Ballot.Max(Ballot.Max(state.Floor.Ballot, state.Seal), state.Shares.Of(m.Ballot.Node));
+
+        // The term must be above everything that is promised for keys without a row, as a key's prepare must (R56).
         if (m.Ballot < promised) return new(before, row, new Reply.Rejected(promised));
         // A repeated request must not move the term among the others: that would be a change, and cost a commit.
         var isRepeated = m.Ballot == state.Shares.Of(m.Ballot.Node);
@@ -155,8 +163,12 @@ public static class Acceptor
     private static Step OnPrepare(ReplicaState state, Register? row, Request.Prepare m)
     {
         var promised = Promised(state, row, m.Key);
+
+        // Promising a lower ballot would break the promise that a newer proposer relies on (rule R3).
         if (m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
         var (accepted, entry) = Current(state, row);
+
+        // Cleared and erased entries count too, or the key could be given one of their revisions again (rule R14).
         var revision = Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision);
         var reply = new Reply.Promise(accepted, entry, revision);
         if (m.Ballot == promised) return new(state, row, reply);
@@ -167,8 +179,12 @@ public static class Acceptor
     {
         if (m.Entry.Epoch != m.Epoch)
             throw new InvalidOperationException("An accept must carry the epoch of its entry.");
+
+        // A duplicate is acknowledged even after a higher promise: a refusal would claim that it was never stored.
         if (row is { } held && held.Accepted == m.Ballot) return new(state, row, Reply.Acceptance.Instance);
         var promised = Promised(state, row, m.Key);
+
+        // A newer proposer builds on what this replica reported with its promise, and would overwrite this entry (R4).
         if (m.Ballot < promised) return new(state, row, new Reply.Rejected(promised));
         return new(state, new Register(m.Ballot, m.Ballot, m.Entry), Reply.Acceptance.Instance);
     }
@@ -176,6 +192,8 @@ public static class Acceptor
     private static Reply OnConfirm(ReplicaState state, Register? row, Request.Confirm m)
     {
         var promised = Promised(state, row, m.Key);
+
+        // Another term may have chosen a newer entry, which the proposer's read would miss (rule R10).
         return promised.Term == m.Term ? Reply.Confirmed.Instance : new Reply.Rejected(promised);
     }
 

@@ -27,6 +27,8 @@ public sealed class AdoptedEntry
     public void Add(Reply.Promise promise)
     {
         HighestRevision = Math.Max(HighestRevision, promise.Revision);
+
+        // The entry with the highest ballot builds on every chosen one. Adopting another could lose a write (rule R6).
         if (promise.Accepted <= Accepted) return;
         Accepted = promise.Accepted;
         Entry = promise.Entry;

@@ -26,8 +26,13 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
 
     private readonly ReadOnlyMemory<byte> _bytes;
 
-    private AppliedChanges(int count, long highestRevision, ReadOnlyMemory<byte> bytes, long latestTime = 0) =>
-        (Count, HighestRevision, _bytes, LatestTime) = (count, highestRevision, bytes, latestTime);
+    private AppliedChanges(int count, long highestRevision, ReadOnlyMemory<byte> bytes, long latestTime = 0)
+    {
+        Count = count;
+        HighestRevision = highestRevision;
+        _bytes = bytes;
+        LatestTime = latestTime;
+    }
 
     public int Count { get; }
 
@@ -93,7 +98,8 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     public AppliedChanges Within(int bytes)
     {
         if (Bytes <= bytes) return this;
-        var (changes, excess) = (ToArray(), Bytes - bytes);
+        var changes = ToArray();
+        var excess = Bytes - bytes;
         for (var i = 0; i < changes.Length && excess > 0; i++)
         {
             if (changes[i].Value is not { } value) continue;
@@ -117,7 +123,8 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         if (count > Limits.AppliedChanges) throw new CodecException($"An entry has {count} operation ids.");
         if (count == 0) return None;
         var all = from;
-        var (highest, latest) = (0L, 0L);
+        var highest = 0L;
+        var latest = 0L;
         for (var i = 0; i < count; i++)
         {
             var change = ReadOne(ref from, withValue: false);

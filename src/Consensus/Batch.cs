@@ -31,7 +31,9 @@ public sealed class Batch
     /// <param name="size">About how many operations will be added.</param>
     internal Batch(Entry start, int remembered, int size)
     {
-        (Entry, _start, _remembered) = (start, start, remembered);
+        Entry = start;
+        _start = start;
+        _remembered = remembered;
         _items = new(size);
     }
 
@@ -103,7 +105,11 @@ public sealed class Batch
             _ => (Unaltered, null),
         };
         if (result is WriteResult.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
-        if (after is not null) (Entry, IsAltered) = (after, true);
+        if (after is not null)
+        {
+            Entry = after;
+            IsAltered = true;
+        }
         _items.Add((proposal, result, after?.Revision ?? 0));
         return true;
     }
@@ -121,23 +127,33 @@ public sealed class Batch
 
     private bool LeaveOut(Proposal proposal)
     {
-        (proposal.WaitsFor, HasWaiters) = (Entry.Lock, true);
+        proposal.WaitsFor = Entry.Lock;
+        HasWaiters = true;
         if (proposal.Step is LockStep.Take(var wanted) && OldestWaiter?.IsOlderThan(wanted) is not true)
             OldestWaiter = wanted;
         return false;
     }
 
     /// <summary>The tombstone keeps its ids, so retries are still recognized (rule R116).</summary>
-    private (WriteResult Result, Entry? After) RaiseTombstone(long floor) =>
-        Entry.Revision >= floor ? (Unaltered, null)
-        : Entry.Lock is not null ? (Waits, null)
-        : !Entry.IsTombstone ? (Unaltered, null)
-        : (Unaltered, Entry with { Revision = floor });
+    private (WriteResult Result, Entry? After) RaiseTombstone(long floor)
+    {
+        if (Entry.Revision >= floor) return (Unaltered, null);
+
+        // A committed write applies only at the revision that was locked. Raising that would lose the write (rule R93).
+        if (Entry.Lock is not null) return (Waits, null);
+
+        // Clients know the revision of a value, so it must not change without a write.
+        if (!Entry.IsTombstone) return (Unaltered, null);
+        return (Unaltered, Entry with { Revision = floor });
+    }
 
     /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>
     private (WriteResult Result, Entry? After) Take(LockStep.Take take)
     {
+        // A repeated request finds its own lock. Any other execution must wait, or both would decide on one value.
         if (Entry.Lock is { } held) return (held.Execution == take.Lock.Execution ? Unaltered : Waits, null);
+
+        // An expired value is deleted first, or the transaction would read it as present.
         if (Entry.IsOverdue(take.ProposedAt.Milliseconds))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
@@ -146,7 +162,10 @@ public sealed class Batch
     /// <summary>Ends a lock, and applies its write if the key is still at the base (rule R93).</summary>
     private (WriteResult Result, Entry? After) Release(LockStep.Release release)
     {
+        // A late or repeated release must not remove the lock of another execution.
         if (Entry.Lock?.Execution != release.Execution) return (Unaltered, null);
+
+        // A delayed lock request can lock the key again after its release. The write must not be applied twice.
         return release.Write is { } write && write.Base == Entry.Revision
             ? (Unaltered, Written(write))
             : (Unaltered, Entry with { Lock = null });
@@ -165,19 +184,45 @@ public sealed class Batch
     /// </summary>
     private (WriteResult Result, Entry? After) Decide(Proposal proposal, Change change)
     {
+        // A retry gets the result of its first attempt, whatever has happened to the key since (rule R16). The result
+        // is forgotten only if the entry had no room for the value that it returned.
         var found = Entry.Find(change.Id);
         if (found is { } same && change.IsRequestOf(same)) return (same.Result ?? Forgotten, null);
+
+        // This proposer sent the change before, and the entry has since dropped the ids of those revisions. The change
+        // may have been applied, so applying it now could do it twice (rule R16).
         if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
+
+        // Outside the fence, the sender may already have declared this dispatch not applied, and sent another (rule
+        // R68). An outcome lookup never gets past this point: the report is its answer.
         if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
             return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
+
+        // The id belongs to a different request. Applying both would leave a retry with two results to choose from.
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
+
+        // A busy key soon drops an id from its entry, but this node may still remember the result (rule R125).
         if (Dropped(change) is { } earlier) return (earlier, null);
+
+        // The lock may stand for a committed write that the entry does not show yet. So even a change whose condition
+        // fails must wait (rule R95), and it waits at the owner, where the release arrives (rule R110).
         if (Entry.Lock is not null) return (change.BypassesOwner ? AskOwner : Waits, null);
+
+        // The key has seen a retry or a clear that the change's version of the log lacks. This could be the delayed
+        // first attempt of that retry, so it must be looked up again (rules R105 and R106).
         if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
+
         // The time may have stepped while the retry waited here, so its node has to look it up again (rule R148).
         if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);
+
+        // The entry has lost ids that are newer than this retry's first attempt, so a missing id proves nothing.
+        // Without other proof, applying the retry could apply the change twice (rules R60 and R108).
         if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
+
+        // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+
+        // Building on an expired value would bring it back. The caller deletes it and proposes again (rule R19).
         if (change.BuildsOnOverdueValue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         var update = ChangeRules.Apply(change, Entry);
@@ -199,9 +244,16 @@ public sealed class Batch
     /// </summary>
     private bool IsRuledOut(Change change)
     {
+        // An applied attempt would have replaced this revision, and no revision is current twice.
         if (change.Condition.Kind == ConditionKind.Revision && change.Condition.Holds(Entry)) return true;
+
+        // The replicas have not been asked yet, or a clear may have removed the id without a trace.
         if (change.AbsentUpTo == 0 || change.MayBeCleared(Entry)) return false;
+
+        // The checks below cover the revisions before this batch. They miss an id that the batch itself has dropped.
         if (Entry.Since > _start.Revision || _start.Find(change.Id) is not null) return false;
+
+        // Every revision above those that were searched must be covered: by the entry, or by this node's dropped ids.
         if (_start.Since <= change.AbsentUpTo) return true;
         var query = new IdQuery(Key, change.Id, change.Fingerprint, change.FirstSentAfter, _start.Horizon);
         return DroppedIds?.Recall(query, change.AbsentUpTo) is (null, var horizon)
@@ -215,7 +267,9 @@ public sealed class Batch
         if (saved is null && update.Value is null && !change.SavedHistory.IsEmpty)
             return (new WriteResult.ConditionFailed(null), null);
         var revision = Entry.Revision + 1;
-        var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0); // rule R68
+
+        // The sender searches for this id only back to the mark of its fence, and would miss an earlier time (R68).
+        var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0);
         var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
             ReturnedValue = update.Returned is not null,
@@ -232,7 +286,8 @@ public sealed class Batch
     /// <summary>The entry after the changes of a committed write, without a lock.</summary>
     private Entry Written(LockedWrite write)
     {
-        var (entry, index) = (Entry, 0);
+        var entry = Entry;
+        var index = 0;
         foreach (var earlier in write.Before)
             entry = Next(entry, earlier, write.ValuesBefore.ElementAtOrDefault(index++), 0, write.Policy);
         return Next(entry, write.Change, write.Written, write.LogRevision, write.Policy);

@@ -44,7 +44,8 @@ public static class ChangeRules
 
     private static Update Append(Change change, Value end, Entry entry)
     {
-        var (start, type) = (entry.Value?.Bytes ?? default, (entry.Value ?? end).ContentType);
+        var start = entry.Value?.Bytes ?? default;
+        var type = (entry.Value ?? end).ContentType;
         if (IsJson(type))
             return Update.Refuse(new WriteResult.WrongType(
                 "JSON cannot be appended to: store the value as text or bytes; nothing was changed."));

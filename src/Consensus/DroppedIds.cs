@@ -114,6 +114,8 @@ public sealed class DroppedIds
             while (!rest.IsEmpty && !IsDone())
             {
                 var record = TakeLast(ref rest, out var trailer);
+
+                // Only a record that adjoins the searched revisions counts: the change could be in a gap.
                 if (trailer.Since >= horizon.Revision || trailer.Last < horizon.Revision) continue;
                 if (!record.StartsWith(key.Written)) continue;
                 if (record.IndexOf(id.Written) >= 0 && AppliedChanges.Find(record[key.Length..], query.Id) is { } change
@@ -127,7 +129,8 @@ public sealed class DroppedIds
 
     private static (ByteWriter Key, ByteWriter Id) Encoded(Key key, OperationId id)
     {
-        var (name, numbers) = (new ByteWriter(), new ByteWriter());
+        var name = new ByteWriter();
+        var numbers = new ByteWriter();
         name.Text(key.Text);
         numbers.Number(id.High);
         numbers.Number(id.Low);

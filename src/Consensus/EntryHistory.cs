@@ -66,9 +66,11 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
 
     internal static EntryHistory Read(ref ByteReader from)
     {
-        var (rule, cut) = (ReadRule(ref from), (HistoryCut)from.Byte());
+        var rule = ReadRule(ref from);
+        var cut = (HistoryCut)from.Byte();
         if (cut > HistoryCut.FullDisk) throw new CodecException($"{(int)cut} is no reason to cut a history.");
-        var (dropped, current) = (RevisionStamp.Read(ref from), RevisionStamp.Read(ref from));
+        var dropped = RevisionStamp.Read(ref from);
+        var current = RevisionStamp.Read(ref from);
         var past = PastRevisions.Read(ref from, current.Revision);
         return new(current, past) { Dropped = dropped, Cut = cut, Rule = rule };
     }
@@ -82,7 +84,9 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
 
     internal static HistoryRule ReadRule(ref ByteReader from)
     {
-        var (version, count, age) = (from.Number(), from.Number(), from.Number());
+        var version = from.Number();
+        var count = from.Number();
+        var age = from.Number();
         return count <= Limits.HistoryRevisions && age <= Limits.TimeToLive.TotalMilliseconds
             ? new(version, (int)count, age)
             : throw new CodecException("The count or the age of a history is out of range.");

@@ -18,7 +18,13 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
             End();
             return;
         }
-        if (held != _awaited) (_awaited, _since, _hasOlderWaiter, WakeAt) = (held, now, false, now + timing.LockPoll);
+        if (held != _awaited)
+        {
+            _awaited = held;
+            _since = now;
+            _hasOlderWaiter = false;
+            WakeAt = now + timing.LockPoll;
+        }
         if (_hasOlderWaiter || batch.OldestWaiter?.IsOlderThan(held) is not true) return;
         _hasOlderWaiter = true;
         effects.Enqueue(new Effect.Wound(held.Execution));
@@ -28,12 +34,17 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
     {
         if (now < WakeAt) return;
         // Slow nodes hold locks longer, and must not be slowed further by reads of the slots.
-        var (waited, end) = (now - _since, _since + timing.LockPatience);
+        var waited = now - _since;
+        var end = _since + timing.LockPatience;
         WakeAt = Math.Min(now + Math.Min(waited, 4 * timing.LockPoll), now < end ? end : long.MaxValue);
         // The holder ignores a wound between two rounds of locks.
         if (_hasOlderWaiter) effects.Enqueue(new Effect.Wound(_awaited!.Execution));
         effects.Enqueue(new Effect.Inquire(_awaited!.Execution, MustEnd: now >= end));
     }
 
-    public void End() => (_awaited, WakeAt) = (null, long.MaxValue);
+    public void End()
+    {
+        _awaited = null;
+        WakeAt = long.MaxValue;
+    }
 }

@@ -38,8 +38,17 @@ public sealed class ParkedTerms
         {
             if (term.ConfigurationEpoch < _configuration) return;
             if ((term.Last.Boot, term.ConfigurationEpoch) != (_boot, _configuration))
-                (_boot, _configuration, _newer, _older) = (term.Last.Boot, term.ConfigurationEpoch, [], []);
-            if (_newer.Count >= _half) (_older, _newer) = (_newer, []);
+            {
+                _boot = term.Last.Boot;
+                _configuration = term.ConfigurationEpoch;
+                _newer = [];
+                _older = [];
+            }
+            if (_newer.Count >= _half)
+            {
+                _older = _newer;
+                _newer = [];
+            }
             // By itself a full set doubles. The sets that it outgrows would be holes in the heap as large as itself;
             // the end of a new one takes no memory until it is used.
             if (_newer.Count >= PreallocateFrom && _newer.Count == _newer.Capacity)
@@ -55,6 +64,8 @@ public sealed class ParkedTerms
     public (Ballot Last, Entry Chosen)? TryTake(Register? row, NodeId node, long configuration)
     {
         if (row is not { Accepted: var last, Entry: { } chosen, Promised: var promised }) return null;
+
+        // Another node's ballot could match by its numbers alone, and a higher promise has ended the term.
         if (last.Node != node || promised.Term > last.Term) return null;
         return TryTake(last, configuration) ? (last, chosen) : null;
     }

@@ -23,8 +23,13 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     private readonly Buffer _buffer;
     private readonly int _start;
 
-    private PastRevisions(Buffer buffer, int start, int bytes, int count) =>
-        (_buffer, _start, Bytes, Count) = (buffer, start, bytes, count);
+    private PastRevisions(Buffer buffer, int start, int bytes, int count)
+    {
+        _buffer = buffer;
+        _start = start;
+        Bytes = bytes;
+        Count = count;
+    }
 
     public int Count { get; }
 
@@ -48,7 +53,8 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     {
         var to = new ByteWriter(LongestHead + (newest.Value?.Bytes.Length ?? 0));
         WriteOne(to, newest);
-        var (end, bytes) = (_start + Bytes, Bytes + to.Length);
+        var end = _start + Bytes;
+        var bytes = Bytes + to.Length;
         if (_buffer.TryAppend(end, to.Written)) return new(_buffer, _start, bytes, Count + 1);
         var larger = new byte[bytes + (bytes / 4)];
         Encoded.CopyTo(larger);
@@ -80,7 +86,8 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     /// <param name="isWanted">Once it holds for a revision, it must hold for all later ones.</param>
     public (RevisionStamp? Before, List<PastRevision> Wanted) From(Func<RevisionStamp, bool> isWanted)
     {
-        var (before, wanted) = ((RevisionStamp?)null, new List<PastRevision>());
+        RevisionStamp? before = null;
+        var wanted = new List<PastRevision>();
         for (var from = new ByteReader(Encoded); from.Remaining > 0;)
         {
             var start = from;
@@ -107,7 +114,8 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     public static PastRevisions Read(ref ByteReader from, long below)
     {
         var all = from.Bytes(Batch.EntryBytes);
-        var (count, last) = (0, 0L);
+        var count = 0;
+        var last = 0L;
         for (var rest = new ByteReader(all); rest.Remaining > 0; count++)
         {
             var revision = Skip(ref rest).Revision;
@@ -137,7 +145,9 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 
     private static PastRevision ReadOne(ref ByteReader from)
     {
-        var (kind, stamp, expiresAt) = (from.Byte(), RevisionStamp.Read(ref from), from.Number());
+        var kind = from.Byte();
+        var stamp = RevisionStamp.Read(ref from);
+        var expiresAt = from.Number();
         if (kind == NoValue) return new(stamp, null, expiresAt);
         var type = kind == OtherType ? from.Text(Limits.ContentTypeBytes) : UsualTypes[kind - FirstUsualType];
         return new(stamp, new(from.Bytes(Limits.ValueBytes).ToArray(), type), expiresAt);
@@ -145,7 +155,9 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 
     private static RevisionStamp Skip(ref ByteReader from)
     {
-        var (kind, stamp, expiresAt) = (from.Byte(), RevisionStamp.Read(ref from), from.Number());
+        var kind = from.Byte();
+        var stamp = RevisionStamp.Read(ref from);
+        var expiresAt = from.Number();
         if (kind >= FirstUsualType + UsualTypes.Length || expiresAt > RevisionStamp.LastTime)
             throw new CodecException("A revision of a history has an unknown kind, or an expiry that is out of range.");
         if (kind == OtherType && !System.Text.Unicode.Utf8.IsValid(from.Bytes(Limits.ContentTypeBytes)))

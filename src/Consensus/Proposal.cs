@@ -28,8 +28,11 @@ public class Proposal(Change? change, long deadline)
     /// <summary>Whether it has its result and has left the queue.</summary>
     public bool IsDone { get; private set; }
 
-    internal void Sent(long revision) =>
-        (_before, LowestRevision) = (LowestRevision, Math.Min(LowestRevision, revision));
+    internal void Sent(long revision)
+    {
+        _before = LowestRevision;
+        LowestRevision = Math.Min(LowestRevision, revision);
+    }
 
     /// <summary>No replica has stored the last accept, and none will.</summary>
     internal void Refused() => LowestRevision = _before;

@@ -124,19 +124,26 @@ public sealed class Proposer(
     public void Submit(Proposal proposal, long now)
     {
         if (proposal.Step is not null) _steps++;
+
+        // A release is admitted even to a full queue, whose operations may all be waiting for it.
         if (proposal.Step is LockStep.Release release) Withdraw(release.Execution);
         else if (_queue.Count >= Limits.ProposerQueue)
         {
             Complete(proposal, new WriteResult.NotApplied("Too many operations are waiting for this key."), null);
             return;
         }
+
+        // Closing a fence takes a term above it, so that the lost dispatch can no longer be chosen (rule R69).
         if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
-        else if (_accepting is { CanWait: true } waiting) // an accept may be sent twice (rule R4)
-            _effects.Enqueue(
-                new Effect.Broadcast(_round, _accepting = waiting with { CanWait = false }, _tally.Quorum));
+        else if (_accepting is { CanWait: true } waiting)
+        {
+            // A caller now waits behind this accept, so it is sent again as urgent. A duplicate is harmless (rule R4).
+            _accepting = waiting with { CanWait = false };
+            _effects.Enqueue(new Effect.Broadcast(_round, _accepting, _tally.Quorum));
+        }
     }
 
     /// <summary>
@@ -158,6 +165,8 @@ public sealed class Proposer(
     /// </returns>
     public (Ballot Last, long ConfigurationEpoch) Park()
     {
+        // A successor that resumed a term with an unresolved accept could send another entry under the same ballot. A
+        // claimed term is parked only with its claim, which keeps other proposers off the key (rules R12 and R127).
         var isResumable = IsIdle && !_isContested && _chosen?.Epoch == _epoch;
         var last = isResumable && Claim is null ? (_ballot, _configuration) : default;
         // Under a new term, the first accept of a busy key would be the identity (rule R70).
@@ -175,7 +184,10 @@ public sealed class Proposer(
     public void Resume(Ballot last, Entry chosen, long configuration)
     {
         Invariant.Check(IsIdle && _ballot.IsNone, "only a proposer without a term resumes one (R12)");
-        (_ballot, _chosen, _epoch, _configuration) = (last, chosen, chosen.Epoch, configuration);
+        _ballot = last;
+        _chosen = chosen;
+        _epoch = chosen.Epoch;
+        _configuration = configuration;
     }
 
     /// <summary>
@@ -191,7 +203,9 @@ public sealed class Proposer(
             Resume(own.Accepted, own.Entry!, claim.ConfigurationEpoch);
             return;
         }
-        (_ballot, _epoch, _configuration) = (claim.Term, claim.Epoch, claim.ConfigurationEpoch);
+        _ballot = claim.Term;
+        _epoch = claim.Epoch;
+        _configuration = claim.ConfigurationEpoch;
         _adopted.Add(own);
         _isPrepared = true;
     }
@@ -228,6 +242,8 @@ public sealed class Proposer(
         Learn(reply); // also from a reply that comes after its round was decided
         _claim?.Answered(from, round, reply);
         if (round == _refused?.Round) _refused.Add(from, reply);
+
+        // A reply to an earlier round is a vote for another ballot, and must not count for this one.
         if (round != _round || _phase is Phase.Idle or Phase.BackingOff) return;
         var yes = IsYes(reply);
         if (!_tally.Add(from, yes)) return;
@@ -292,8 +308,15 @@ public sealed class Proposer(
         if (_queue.Count == 0) return;
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
         _tally.Restart(terms.Quorum);
+
+        // A term ends with a clear, or its entry would bring a deleted value back (rule R23). It ends with a change of
+        // voters, whose majorities have not promised it (rule R45), and before it runs into the next term (rule R1).
         var isVoid = _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch || _ballot.IsLastOfTerm;
-        if (isVoid || _isContested || (_chosen is null && !_isPrepared)) Prepare(epoch, now);
+
+        // Only a chosen entry or an unused claim says what the next accept must build on (rules R9 and R57). Under a
+        // contested term, a replica would refuse every accept and fall behind (rule R11).
+        var knowsEntry = _chosen is not null || _isPrepared;
+        if (isVoid || _isContested || !knowsEntry) Prepare(epoch, now);
         else if (_chosen is null) WriteAfterPrepare(now);
         else Propose(_chosen, now);
     }
@@ -301,7 +324,8 @@ public sealed class Proposer(
     private void Prepare(long epoch, long now)
     {
         DropTerm();
-        (_epoch, _configuration) = (epoch, _tally.Quorum.ConfigurationEpoch);
+        _epoch = epoch;
+        _configuration = _tally.Quorum.ConfigurationEpoch;
         _isContested = false;
         _ballot = terms.NewTerm();
         _adopted.Clear();
@@ -349,7 +373,8 @@ public sealed class Proposer(
         _phase = phase;
         _round++;
         _tally.Restart(_tally.Quorum);
-        (_refusals, _isCleared) = (0, false);
+        _refusals = 0;
+        _isCleared = false;
         _wakeAt = now + timing.RoundTimeout;
         _effects.Enqueue(new Effect.Broadcast(_round, request, _tally.Quorum));
     }
@@ -364,7 +389,8 @@ public sealed class Proposer(
         if (_phase == Phase.Accepting) _chosen = _accepting!.Entry;
         // The next batch may need the dropped ids sooner than a slow replica keeps them (rules R108 and R125).
         if (_replaced is not null) DroppedIds?.Add(key, _replaced, _chosen!);
-        (_accepting, _replaced) = (null, null);
+        _accepting = null;
+        _replaced = null;
         OfferToWaiting();
         if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // the identity alone is no progress
         CompleteBatch();
@@ -379,6 +405,8 @@ public sealed class Proposer(
     {
         DropOverdue(now);
         var adopted = _adopted.Entry;
+
+        // A key without an entry begins above every erased revision, so that no revision is used twice (rule R14).
         var start = adopted ?? Entry.Unwritten(_epoch, _adopted.HighestRevision);
         if (_steps > 0 && start.Lock is { } held) HandBack(held);
         _batch = KeepingIds(start, NextBatch(start, now));
@@ -400,14 +428,22 @@ public sealed class Proposer(
     /// </summary>
     private void Lost(long now)
     {
-        // Usually the others have taken the key over: the last refusal is on its way, and arrives before the next
-        // accept. After a clear, a message that was delivered twice could be refused although it was stored.
+        // If the remaining replicas refuse the accept too, its changes were never stored and their outcome is known. So
+        // late answers are still counted (rule R16). After a clear that proves nothing: a message that was delivered
+        // twice could be refused although it was stored.
         if (_phase == Phase.Accepting && _refusals == _tally.Answers && !_isCleared)
-            (_refused, _tally) = (new(_round, _batch!, _tally), new(_tally.Quorum));
+        {
+            _refused = new(_round, _batch!, _tally);
+            _tally = new(_tally.Quorum);
+        }
         if (_isContested) YieldToOwner();
+
+        // A lost accept may still be chosen. Another one under this term could overwrite it unseen (rule R9).
         DropTerm();
         OfferToWaiting();
-        (_batch, _accepting, _replaced) = (null, null, null);
+        _batch = null;
+        _accepting = null;
+        _replaced = null;
         _phase = Phase.BackingOff;
         _failures++;
         var limit = Math.Min(timing.MaxBackOff, timing.MinBackOff << Math.Min(_failures, 10));
@@ -423,6 +459,7 @@ public sealed class Proposer(
     /// <summary>A term that is only prepared or claimed has chosen nothing, and a lost accept ends its term.</summary>
     private void Offer(ChosenQuery query)
     {
+        // An entry from before a clear or a change of voters may be stale, whatever the reader's majority has promised.
         var isCurrent = _epoch == query.Epoch && _configuration == query.ConfigurationEpoch;
         var chosen = isCurrent && _chosen is { } entry ? new ChosenEntry(_ballot, entry) : null;
         _effects.Enqueue(new Effect.Offer(query, chosen));
@@ -430,7 +467,9 @@ public sealed class Proposer(
 
     private void DropTerm()
     {
-        (_chosen, _ballot, _isPrepared) = (null, Ballot.None, false);
+        _chosen = null;
+        _ballot = Ballot.None;
+        _isPrepared = false;
         _claim?.GiveUp();
     }
 
@@ -454,6 +493,8 @@ public sealed class Proposer(
         foreach (var proposal in _queue)
         {
             if (proposal.Step is not null) continue;
+
+            // More changes would drop ids of this very batch, and leave their outcome unknown after a lost round.
             if (proposal.Change is not null && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
             if (!next.Add(proposal)) changes--;
         }
@@ -505,7 +546,7 @@ public sealed class Proposer(
     /// <summary>A busy owner would take the key back every time, before a guest has finished (rule R110).</summary>
     private void YieldToOwner() => End(
         one => one.Change is { BypassesOwner: true },
-        guest => guest.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);
+        one => one.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);
 
     private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)
     {

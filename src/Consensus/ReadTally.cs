@@ -50,11 +50,17 @@ public sealed class ReadTally(Quorum quorum)
     private void JudgeOffer()
     {
         if (Verdict == ReadVerdict.Chosen || _offered is not (var ballot, { } entry) || _promises is null) return;
+
+        // A higher term needs the promises of a majority. If a majority has made none, it has chosen nothing (R123).
         var loyal = default(NodeSet);
         foreach (var (from, promised) in _promises)
             if (promised.Term <= ballot.Term)
                 loyal = loyal.With(from);
-        if (quorum.IsMet(loyal)) (Verdict, Entry) = (ReadVerdict.Chosen, entry);
+        if (quorum.IsMet(loyal))
+        {
+            Verdict = ReadVerdict.Chosen;
+            Entry = entry;
+        }
     }
 
     private void Count(NodeId from, Reply.ReadAnswer answer)
@@ -63,6 +69,8 @@ public sealed class ReadTally(Quorum quorum)
         if (entry is null && !answer.Accepted.IsNone) return; // its entry is unknown: it proves nothing
         if (answer.Accepted > Known) Known = answer.Accepted;
         _answers.Add((from, answer.Accepted, entry));
+
+        // An entry that only a minority holds may never be chosen, and a later read could then miss it (rule R20).
         if (!quorum.IsMet(HoldersOf(answer.Accepted))) return;
         Verdict = ReadVerdict.Chosen;
         Entry = entry;

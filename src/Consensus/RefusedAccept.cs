@@ -12,6 +12,8 @@ internal sealed class RefusedAccept(long round, Batch batch, Tally answers)
     public void Add(NodeId from, Reply reply)
     {
         if (!answers.Add(from, false)) return;
+
+        // After a clear, a replica refuses even the duplicate of an accept that it has stored.
         _isStored |= !Proposer.IsRefusal(reply) || reply is Reply.StaleEpoch;
         if (!_isStored && answers.IsComplete) batch.MarkRefused();
     }

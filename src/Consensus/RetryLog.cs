@@ -23,7 +23,11 @@ internal sealed class RetryLog
 
     private readonly Run[] _runs;
 
-    private RetryLog(RetryLogPage head, Run[] runs) => (Head, _runs) = (head, runs);
+    private RetryLog(RetryLogPage head, Run[] runs)
+    {
+        Head = head;
+        _runs = runs;
+    }
 
     public RetryLogPage Head { get; }
 
@@ -46,7 +50,8 @@ internal sealed class RetryLog
     /// <returns>The time after which the first attempt was sent, as a retry said; none if there is no note.</returns>
     public UnixTime FirstSentAfter(Change change)
     {
-        var (name, earliest) = (RetryNote.NameOf(change), long.MaxValue);
+        var name = RetryNote.NameOf(change);
+        var earliest = long.MaxValue;
         foreach (var run in _runs)
             if (Array.BinarySearch(run.Names, name) is >= 0 and var index)
                 earliest = Math.Min(earliest, run.Times[index]);
@@ -56,7 +61,8 @@ internal sealed class RetryLog
     /// <summary>The notes that the log lacks and has room for, as many as one write takes.</summary>
     public List<RetryNote> NotesFor(IEnumerable<Change> retries, long earliest, long latest)
     {
-        var (notes, count) = (new List<RetryNote>(), CountAt(earliest));
+        var notes = new List<RetryNote>();
+        var count = CountAt(earliest);
         foreach (var retry in retries.Where(Lacks).OrderBy(one => one.FirstSentAfter.Milliseconds)
                      .DistinctBy(RetryNote.NameOf))
             if (notes.Count < RetryLogPage.LargestAppend
@@ -114,13 +120,19 @@ internal sealed class RetryLog
         public Run Join(Run other)
         {
             var names = new ulong[Names.Length + other.Names.Length];
-            var (times, count) = (new long[names.Length], 0);
+            var times = new long[names.Length];
+            var count = 0;
             for (var (i, j) = (0, 0); i < Names.Length || j < other.Names.Length;)
             {
                 var isMine = j == other.Names.Length || (i < Names.Length && Names[i] <= other.Names[j]);
                 var (name, time) = isMine ? (Names[i], Times[i++]) : (other.Names[j], other.Times[j++]);
                 if (count > 0 && names[count - 1] == name) times[count - 1] = Math.Min(times[count - 1], time);
-                else (names[count], times[count], count) = (name, time, count + 1);
+                else
+                {
+                    names[count] = name;
+                    times[count] = time;
+                    count++;
+                }
             }
             Array.Resize(ref names, count);
             Array.Resize(ref times, count);

@@ -32,8 +32,13 @@ internal sealed class RetryLogPage
 
     private readonly ReadOnlyMemory<byte> _notes;
 
-    private RetryLogPage(LogVersion version, Value? value, long previous, ReadOnlyMemory<byte> notes) =>
-        (Version, Value, Previous, _notes) = (version, value, previous, notes);
+    private RetryLogPage(LogVersion version, Value? value, long previous, ReadOnlyMemory<byte> notes)
+    {
+        Version = version;
+        Value = value;
+        Previous = previous;
+        _notes = notes;
+    }
 
     public LogVersion Version { get; }
 

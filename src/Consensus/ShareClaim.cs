@@ -53,6 +53,8 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
         if (_isGivenUp) return;
         _isGivenUp = true;
         share.AddUnsettled();
+
+        // Until this node's replica has the last accept, the next claim would build on a stale row (rule R127).
         if (_isSettled) share.End(key);
     }
 

@@ -14,8 +14,13 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     /// <param name="terms">The terms promised, one for a node at most.</param>
     /// <param name="whole">See <see cref="Whole"/>.</param>
-    public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms, NodeSet whole) =>
-        (Voters, Terms, Whole, _nodes) = (voters, terms, whole, voters.ToArray());
+    public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms, NodeSet whole)
+    {
+        Voters = voters;
+        Terms = terms;
+        Whole = whole;
+        _nodes = voters.ToArray();
+    }
 
     public NodeSet Voters { get; }
 

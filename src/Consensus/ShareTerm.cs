@@ -65,6 +65,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     /// <returns>Null if the key needs a prepare.</returns>
     public ShareClaim? TryClaim(Key key, ITermSource terms)
     {
+        // The replicas have promised this term only for the keys that hash to this node (rule R56).
         if (!IsValid(terms) || OwnerOf(key) != request.Ballot.Node) return null;
         lock (_claimed) return _claimed.Add(key) ? new(this, key, request.Ballot.TermOfKey(++_claims)) : null;
     }

@@ -19,7 +19,12 @@ public sealed class Tally(Quorum quorum)
     public bool IsLost => !Quorum.IsMet(Quorum.Members - _no);
 
     /// <summary>Forgets all answers, for the next round.</summary>
-    public void Restart(Quorum next) => (Quorum, _yes, _no) = (next, default, default);
+    public void Restart(Quorum next)
+    {
+        Quorum = next;
+        _yes = default;
+        _no = default;
+    }
 
     /// <returns>False if the node is no voter, or was already counted.</returns>
     public bool Add(NodeId from, bool yes)

@@ -56,7 +56,10 @@ public static class ChangeCodec
         var sentAfter = (first & IsRetry) != 0 ? from.Number() : 0;
         var fence = (first & IsFenced) != 0 ? ReadFence(ref from) : null;
         var condition = ReadCondition(ref from);
-        var (expires, fingerprint, by, ttl) = (from.Number(), from.UInt32(), from.Signed(), from.Number());
+        var expires = from.Number();
+        var fingerprint = from.UInt32();
+        var by = from.Signed();
+        var ttl = from.Number();
         if (ttl > Limits.TimeToLive.TotalMilliseconds)
             throw new CodecException($"A time to live of {ttl} ms is too long.");
         var value = from.Flag() ? from.Value() : null;

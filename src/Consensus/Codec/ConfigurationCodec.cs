@@ -47,7 +47,9 @@ public static class ConfigurationCodec
 
     public static ClusterConfiguration Read(ref ByteReader from)
     {
-        var (cluster, epoch, first) = (from.Guid(), Epoch(from.Number()), from.Byte());
+        var cluster = from.Guid();
+        var epoch = Epoch(from.Number());
+        var first = from.Byte();
         var replaced = (first & WithReplacements) != 0;
         var stable = new ClusterConfiguration(
             cluster, epoch, ReadVoters(ref from, first & ~WithReplacements, replaced));

@@ -101,7 +101,10 @@ public static class EntryCodec
 
     public static Entry Read(ref ByteReader from)
     {
-        var (epoch, revision, expires, since) = (from.Number(), from.Number(), from.Number(), from.Number());
+        var epoch = from.Number();
+        var revision = from.Number();
+        var expires = from.Number();
+        var since = from.Number();
         var flags = from.Byte();
         if (flags >= 2 * HasHistory) throw new CodecException("An entry has unknown flags.");
         var sinceTime = (flags & HasSinceTime) != 0 ? from.Number() : 0;

@@ -46,7 +46,8 @@ public static class LockCodec
 
     public static KeyLock ReadLock(ref ByteReader from)
     {
-        var (node, slot) = (from.Node(), from.Byte());
+        var node = from.Node();
+        var slot = from.Byte();
         var held = new KeyLock(new(node, slot & ~HasSpan, from.Number()), from.Number())
         {
             Span = (slot & HasSpan) != 0 ? from.Byte() : 1,
@@ -148,11 +149,13 @@ public static class LockCodec
 
     private static LockedWrite WithPolicy(LockedWrite write, ref ByteReader from)
     {
-        var (policy, isTaken) = (EntryHistory.ReadRule(ref from), from.Flag());
+        var policy = EntryHistory.ReadRule(ref from);
+        var isTaken = from.Flag();
         var values = new WrittenValue[write.Before.Count];
         for (var i = 0; i < values.Length; i++)
         {
-            var (value, expiresAt) = (from.Flag() ? from.Value() : null, from.Number());
+            var value = from.Flag() ? from.Value() : null;
+            var expiresAt = from.Number();
             if (expiresAt > RevisionStamp.LastTime) throw new CodecException("An expiry is out of range.");
             values[i] = new(value, expiresAt, from.Flag() ? HistoryCut.Taken : HistoryCut.None);
         }

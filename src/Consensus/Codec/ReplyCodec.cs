@@ -82,7 +82,8 @@ public static class ReplyCodec
     /// <summary>A promise of a ballot without its entry is refused: it would be taken for an absent key.</summary>
     private static Reply.Promise ReadPromise(ref ByteReader from)
     {
-        var (accepted, entry) = (EntryCodec.ReadBallot(ref from), EntryCodec.ReadOptional(ref from));
+        var accepted = EntryCodec.ReadBallot(ref from);
+        var entry = EntryCodec.ReadOptional(ref from);
         if (accepted.IsNone != entry is null)
             throw new CodecException("A promise has an entry without a ballot, or a ballot without an entry.");
         return new(accepted, entry, from.Number());
@@ -91,7 +92,8 @@ public static class ReplyCodec
     /// <summary>A ballot without its entry is valid: the reader already has the entry.</summary>
     private static Reply.ReadAnswer ReadAnswer(ref ByteReader from)
     {
-        var (accepted, entry) = (EntryCodec.ReadBallot(ref from), EntryCodec.ReadOptional(ref from));
+        var accepted = EntryCodec.ReadBallot(ref from);
+        var entry = EntryCodec.ReadOptional(ref from);
         if (accepted.IsNone && entry is not null)
             throw new CodecException("A read answer has an entry without a ballot.");
         return new(accepted, entry);

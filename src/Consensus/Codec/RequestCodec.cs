@@ -76,7 +76,8 @@ public static class RequestCodec
         if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from, ShareScope.NewKeys);
         if (kind == Kind.PrepareApplicationShare) return ReadPrepareShare(ref from, ShareScope.NewKeysOfApplications);
         if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from, ShareScope.AllKeys);
-        var (epoch, key) = (from.Number(), EntryCodec.ReadKey(ref from));
+        var epoch = from.Number();
+        var key = EntryCodec.ReadKey(ref from);
         var ballot = EntryCodec.ReadBallot(ref from);
         if (ballot.IsNone && kind is not (Kind.Read or Kind.ReadWithPromise or Kind.Erase))
             throw new CodecException("A request has no ballot.");
@@ -106,7 +107,8 @@ public static class RequestCodec
 
     private static Request.PrepareShare ReadPrepareShare(ref ByteReader from, ShareScope scope)
     {
-        var (epoch, ballot) = (from.Number(), EntryCodec.ReadBallot(ref from));
+        var epoch = from.Number();
+        var ballot = EntryCodec.ReadBallot(ref from);
         var voters = new NodeSet(from.UInt32());
         return !ballot.IsNone && voters.Contains(ballot.Node)
             ? new(epoch, ballot, voters) { Scope = scope }

@@ -24,8 +24,13 @@ public sealed class NodeStore : INodeStore
     private readonly NodeOperations _parts;
     private readonly ChangeGate _gate;
 
-    internal NodeStore(ClusterContext cluster, Replica replica, NodeOperations parts) =>
-        (_cluster, _replica, _parts, _gate) = (cluster, replica, parts, parts.Gate);
+    internal NodeStore(ClusterContext cluster, Replica replica, NodeOperations parts)
+    {
+        _cluster = cluster;
+        _replica = replica;
+        _parts = parts;
+        _gate = parts.Gate;
+    }
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
 
@@ -160,7 +165,8 @@ public sealed class NodeStore : INodeStore
     private async ValueTask<WriteResult> ClearAsync(
         long revisionFloor, long? epoch, CancellationToken cancellationToken)
     {
-        var (start, deadline) = (Metrics?.Start() ?? 0, _cluster.Clock.Deadline);
+        var start = Metrics?.Start() ?? 0;
+        var deadline = _cluster.Clock.Deadline;
         WriteResult? result = null;
         _gate.Enter();
         try

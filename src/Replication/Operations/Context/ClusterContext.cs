@@ -14,8 +14,16 @@ public sealed record ClusterContext
         INodeState node, IReplicaLinks links, ITermSource terms, OperationIdAllocator ids, ReplicationTiming timing,
         TimeProvider time, int seed, ParkedTerms parked, DroppedIds droppedIds)
     {
-        (Self, Node, Terms, Ids, Timing, Time) = (links.WithOwn[0].Node, node, terms, ids, timing, time);
-        (Seeds, Parked, Pauses, Clock) = (new(seed), parked, new(time), new(time, timing));
+        Self = links.WithOwn[0].Node;
+        Node = node;
+        Terms = terms;
+        Ids = ids;
+        Timing = timing;
+        Time = time;
+        Seeds = new(seed);
+        Parked = parked;
+        Pauses = new(time);
+        Clock = new(time, timing);
         DroppedIds = droppedIds;
         Replicas = new(links, terms, node, Clock);
         StoreTime = new(time, Replicas);

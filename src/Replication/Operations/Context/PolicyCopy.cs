@@ -55,7 +55,9 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
     /// <returns><see cref="Current"/>.</returns>
     public PolicyTable? Renew()
     {
-        var (table, quorum, now) = (Last, replicas.Quorum, time.GetTimestamp());
+        var table = Last;
+        var quorum = replicas.Quorum;
+        var now = time.GetTimestamp();
         var agreeing = replicas.LinksOf(quorum)
             .Select(link => (link.Node, At: SeenAt(link.Policies, table.Version, quorum, now)))
             .Where(seen => seen.At is not null).OrderByDescending(seen => seen.At);

@@ -111,7 +111,8 @@ internal sealed class RetryLogCopy(
     public Change LookUp(RetryLog log, Change change)
     {
         change = WithoutDoubtfulDate(change);
-        var (own, noted) = (change.FirstSentAfter, log.FirstSentAfter(change));
+        var own = change.FirstSentAfter;
+        var noted = log.FirstSentAfter(change);
         // Any other attempt is judged by the note's date or an earlier one, whatever the clocks do (rule R150).
         if (noted.Milliseconds > change.LastSentBy.Milliseconds) change = change with { LastSentBy = noted };
         if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))

@@ -13,7 +13,8 @@ internal sealed class VoterLinks
     /// <param name="listed">The link to the replica of this process comes first.</param>
     public VoterLinks(Quorum quorum, ImmutableArray<IReplicaLink> listed)
     {
-        (Quorum, _listed) = (quorum, listed);
+        Quorum = quorum;
+        _listed = listed;
         Links = [listed[0], .. (quorum.Members - NodeSet.Of(listed[0].Node)).ToArray().Select(LinkTo)];
         Clocks = [.. quorum.Old.Names.ToArray().Select(LinkTo)];
     }

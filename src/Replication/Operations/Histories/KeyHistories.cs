@@ -81,7 +81,8 @@ internal sealed class KeyHistories(
     /// <summary>It ends early when it is large, or has taken half the time of an operation.</summary>
     private async Task<HistoryPage?> PageAsync(CandidatePage candidates, int limit, PolicyTable policies)
     {
-        var (found, bytes) = (new List<ListedHistory>(), 0L);
+        var found = new List<ListedHistory>();
+        var bytes = 0L;
         var enough = new Deadline(cluster.Clock.Now + (cluster.Timing.Operation / 2));
         foreach (var chunk in candidates.Keys.Chunk(Parallel))
         {
@@ -124,7 +125,8 @@ internal sealed class KeyHistories(
     /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>
     private KeyHistory HistoryOf(Key key, Entry? entry, PolicyTable policies, bool isListed)
     {
-        var (policy, now) = (policies.RuleOf(key), cluster.StoreTime.Median.Earliest);
+        var policy = policies.RuleOf(key);
+        var now = cluster.StoreTime.Median.Earliest;
         if (entry is null || HistoryRules.Visible(entry, policy, now) is not { } history) return Unknown;
         var revisions = history.Past.From(_ => true).Wanted;
         revisions.Add(new(history.Current, entry.Value, entry.ExpiresAt));

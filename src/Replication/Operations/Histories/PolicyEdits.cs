@@ -24,6 +24,8 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         var configuration = cluster.Terms.ConfigurationEpoch;
         var result = await WriteAsync(edit, abandoned);
         if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;
+
+        // Until every node has the edit or its lease has run out, a write could still follow the old policy (R132).
         while (cluster.Policies.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
             await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         return result;
@@ -42,6 +44,8 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
             var bytes = WithoutFutureTimes(edited, now).ToBytes();
             if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
             if (table.Version != trimmed && abandoned.IsCancellationRequested) break;
+
+            // A policy that keeps more would bring back revisions that readers have already seen disappear (rule R145).
             if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)
             {
                 foreach (var prefix in prefixes)

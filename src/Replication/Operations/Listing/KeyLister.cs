@@ -40,7 +40,9 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
         var page = new Page(query, enough: cluster.Clock.Now + (cluster.Timing.Operation / 2));
-        var (rest, values, rescans) = (KeySelection.Of(query), page.IsCount ? Limits.PageKeys : query.Limit, 0);
+        var rest = KeySelection.Of(query);
+        var values = page.IsCount ? Limits.PageKeys : query.Limit;
+        var rescans = 0;
         var deadline = cluster.Clock.Deadline;
         for (; !cluster.Clock.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
         {
@@ -73,7 +75,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         page.Count += found.Counted;
         for (var next = 0; next < candidates.Length;)
         {
-            var (first, reads) = (next, new List<Task<ReadResult>>());
+            var first = next;
+            var reads = new List<Task<ReadResult>>();
             for (var taken = 0; next < candidates.Length && reads.Count < page.Reads && taken < page.Wanted; next++)
             {
                 if (page.IsCount && candidates[next].IsHeldByAll) continue;
@@ -118,8 +121,13 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
 
         /// <summary>True once for a count that has filled a page, and so may cover most of the store.</summary>
-        public bool TakeCensusTurn() =>
-            IsCount && query.After is null && Count >= Limits.PageKeys && !_hasTriedCensus && (_hasTriedCensus = true);
+        public bool TakeCensusTurn()
+        {
+            var isLargeCount = IsCount && query.After is null && Count >= Limits.PageKeys;
+            if (!isLargeCount || _hasTriedCensus) return false;
+            _hasTriedCensus = true;
+            return true;
+        }
 
         /// <param name="results">The results of the candidates that were read one by one.</param>
         /// <returns>The last key, if the page is full.</returns>

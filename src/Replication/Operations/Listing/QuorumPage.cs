@@ -37,7 +37,8 @@ internal static class QuorumPage
         {
             if (!Array.TrueForAll(answers, answer => answer.Page.Epoch == answers[0].Page.Epoch)) return null;
             var merge = new PageMerge([.. answers.Select(answer => answer.Page)], keys);
-            var (nodes, found) = (Array.ConvertAll(answers, answer => answer.From), new List<Candidate>(values));
+            var nodes = Array.ConvertAll(answers, answer => answer.From);
+            var found = new List<Candidate>(values);
             string? last = null;
             while (merge.MoveNext())
             {
@@ -108,7 +109,8 @@ internal static class QuorumPage
     /// <returns>Null if the key is proven absent.</returns>
     private static Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum, ClusterContext cluster)
     {
-        var (rows, isHeld) = (merge.Rows, false);
+        var rows = merge.Rows;
+        var isHeld = false;
         foreach (var row in rows)
         {
             isHeld |= row.HasValue;
@@ -117,8 +119,12 @@ internal static class QuorumPage
             for (var i = 0; i < rows.Length; i++)
                 if (rows[i].Accepted == row.Accepted)
                     same = same.With(nodes[i]);
+
+            // Only a ballot that a majority holds is proven chosen (rule R20).
             if (!quorum.IsMet(same)) continue;
             if (row.Entry is not { } entry) return null;
+
+            // A lock may hide a committed write, and an expired value must be deleted first. A get handles both.
             var chosen = entry.Lock is null && !cluster.StoreTime.IsDue(entry) ? entry : null;
             return new(merge.Key, IsHeld: true, IsHeldByAll: false) { Chosen = chosen };
         }

@@ -17,7 +17,8 @@ internal sealed class QuorumScan(ClusterContext cluster)
         if (keys.Span.IsEmpty) return new([], null);
         IReadOnlyList<PeerReply.Rows>? pages;
         // A new configuration ends every round, and the peers may have it before this node knows.
-        for (var deadline = cluster.Clock.Deadline; ;)
+        var deadline = cluster.Clock.Deadline;
+        while (true)
         {
             pages = await AskAsync(keys, values, deadline);
             if (pages is not null) break;

@@ -43,6 +43,8 @@ internal sealed class Clearing(ClusterContext cluster)
         // If the process was paused, its client has given up, and others may have cleared.
         if (cluster.Clock.IsPast(deadline))
             return new WriteResult.NotApplied("The request was not finished before its deadline.");
+
+        // Every try installs this same epoch. A higher one would also delete what was written after the clear (R24).
         var next = (epoch ?? highest.Epoch) + 1;
         var installed = await RetryAsync(
             () => AskAsync(new Request.InstallEpoch(next), RoundEnd(deadline)), deadline);

@@ -46,6 +46,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     private async Task<FloorStep?> TryAsync(string? cursor)
     {
         var quorum = cluster.Replicas.Quorum;
+
+        // The first page ends all older terms, whose proposers could still create keys below the floor (rule R115).
         if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
         var after = cursor ?? (prefix == "" ? null : KeySpan.JustBelow(prefix));
         var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);

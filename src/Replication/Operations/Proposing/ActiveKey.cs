@@ -19,8 +19,13 @@ public sealed class ActiveKey
     private volatile bool _hasEnded;
     private int _uses;
 
-    internal ActiveKey(Key key, ClusterContext cluster, Replica own, ProposerCache cache) =>
-        (Key, _cluster, _cache, Proposer) = (key, cluster, cache, new(key, cluster, own));
+    internal ActiveKey(Key key, ClusterContext cluster, Replica own, ProposerCache cache)
+    {
+        Key = key;
+        _cluster = cluster;
+        _cache = cache;
+        Proposer = new(key, cluster, own);
+    }
 
     public Key Key { get; }
 

@@ -26,10 +26,16 @@ internal static class EarlierAttempts
             return !change.IsRequestOf(found) ? new WriteResult.IdempotencyMismatch()
                 : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
         if (cluster.DroppedIds.Find(key, change, chosen) is { } dropped) return dropped;
+
+        // The entry has every id since the first attempt was sent, so a missing id proves that none was applied.
         if (!change.MayBeDroppedBy(chosen)) return null;
+
+        // Without the log, the time of the last clear is not known, and a clear drops ids without a trace (rule R106).
         if (change.Log is null) return OutcomeTable.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);
         var (result, horizon) = await RecallAsync(cluster, query, deadline);
+
+        // Finding nothing is proof only if the search has reached back to the first attempt (rule R108).
         return result ?? (change.MayBeBelow(horizon) || change.MayBeCleared(chosen) ? OutcomeTable.Forgotten : null);
     }
 
@@ -39,7 +45,8 @@ internal static class EarlierAttempts
     /// </summary>
     public static async Task<Recollection> RecallAsync(ClusterContext cluster, IdQuery query, Deadline deadline)
     {
-        var (links, isCutShort) = (cluster.Replicas.Links, false);
+        var links = cluster.Replicas.Links;
+        var isCutShort = false;
         for (var (turn, useless) = (0, 0); useless < links.Length && !query.Horizon.Covers(query.Mark); turn++)
         {
             useless++;
@@ -54,7 +61,10 @@ internal static class EarlierAttempts
             }
             if (answer.Result is not null) return answer;
             if (answer.Horizon.Revision < query.Horizon.Revision)
-                (query, useless) = (query with { Horizon = answer.Horizon }, 1);
+            {
+                query = query with { Horizon = answer.Horizon };
+                useless = 1;
+            }
         }
         if (isCutShort && !query.Horizon.Covers(query.Mark)) return new(Unanswered, query.Horizon);
         return new(null, query.Horizon);

@@ -172,6 +172,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
         if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry, confirmed: true);
+
+        // The key is absent only once its tombstone is chosen. Otherwise a slower clock could show it again (rule R25).
         return await ExpireAsync(key, entry, deadline) switch
         {
             WriteResult.Committed => new ReadResult.Absent(),

@@ -35,7 +35,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </param>
     public KeyProposer(Key key, ClusterContext cluster, Replica? own = null)
     {
-        (_cluster, _key) = (cluster, key);
+        _cluster = cluster;
+        _key = key;
         if (own is not null) _initialTerm = new(key, cluster, own);
         var timing = ProposerTiming.Default with
         {

@@ -60,17 +60,19 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
 
     private async Task<Proposed> SubmitAsync(Key key, ProposerCall call)
     {
-        // The membership table is among the vital keys, so the silo depends on them.
+        // The cluster's own keys use no grain: they include the membership table, on which the silo depends.
         var grains = key.IsVital ? null : _grains;
         // An activation would cost more than such an operation, and evict a key that is in use.
-        var isPassing = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
+        var isOneOff = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
         // A lock activates no grain either, but its entry stays for the release and for the next transaction.
         var isLock = call.Step is LockStep.Take;
-        var activeKey = cache.Rent(key, keeps: grains is null ? !isPassing : isLock && cache.FindActive(key) is null);
+        var keeps = grains is null ? !isOneOff : isLock && cache.FindActive(key) is null;
+        var activeKey = cache.Rent(key, keeps);
         try
         {
-            if (!isPassing) activeKey.MarkUsed();
-            if (grains is null || ((isPassing || isLock) && activeKey.Grain is null)) _ = activeKey.Proposer.Submit(call);
+            if (!isOneOff) activeKey.MarkUsed();
+            if (grains is null || ((isOneOff || isLock) && activeKey.Grain is null))
+                _ = activeKey.Proposer.Submit(call);
             else Send(grains, activeKey, call);
             return await call.Task.OffScheduler();
         }

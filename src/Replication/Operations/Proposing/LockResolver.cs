@@ -34,6 +34,8 @@ internal static class LockResolver
         if (slot?.IsOpen(execution) is true && (mustEnd || LinkOf(cluster, execution) is not { IsReachable: true }))
             slot = await ProposeAsync(
                 cluster, execution, Decision(cluster, execution, SlotState.Empty), cluster.Clock.Deadline);
+
+        // An open execution may still commit. Releasing its key now would lose that write (rule R93).
         if (slot is null || slot.IsOpen(execution)) return false;
         var released = await proposer.StepAsync(key, slot.ReleaseOf(execution, key), cluster.Clock.Deadline);
         return released.Result is WriteResult.Committed;
@@ -49,8 +51,14 @@ internal static class LockResolver
     {
         var execution = locked.Lock!.Execution;
         if (await ShareReadAsync(cluster, execution, deadline) is not { } slot) return null;
+
+        // The transaction has not committed yet, so the get is ordered before it.
         if (slot.IsOpen(execution)) return new(locked);
-        return slot.Resolve(key, locked) is var after && after.Revision != locked.Revision ? new(after) : await again();
+        var after = slot.Resolve(key, locked);
+        if (after.Revision != locked.Revision) return new(after);
+
+        // The slot may have been reused since its write was released, so the locked entry could be stale (rule R97).
+        return await again();
     }
 
     /// <summary>The compare-and-set that commits an execution, or with an empty record aborts it (rule R91).</summary>
@@ -64,7 +72,8 @@ internal static class LockResolver
     private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution,
         Deadline deadline)
     {
-        var (readers, reader) = (cluster.Transactions.Readers, new SlotReader());
+        var readers = cluster.Transactions.Readers;
+        var reader = new SlotReader();
         using var limit = cluster.Clock.At(deadline, () => reader.TrySetResult(null));
         if (readers.Add(execution, reader))
             _ = readers.RunAsync(execution, async round =>

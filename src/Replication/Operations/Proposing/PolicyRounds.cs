@@ -34,7 +34,8 @@ internal static class PolicyRounds
     /// <returns>Null if no majority answered in time.</returns>
     public static async Task<PolicyTable?> ReadPoliciesAsync(this ClusterContext cluster, Deadline deadline)
     {
-        var (lane, waiter) = (cluster.Policies.Waiting, new PolicyCopy.Waiter());
+        var lane = cluster.Policies.Waiting;
+        var waiter = new PolicyCopy.Waiter();
         using var limit = cluster.Clock.At(deadline, () => waiter.TrySetResult(null));
         if (lane.Add(PolicyTable.Key, waiter)) _ = lane.RunAsync(PolicyTable.Key, group => ReadAsync(cluster, group));
         return await waiter.Task.OffScheduler();
@@ -65,7 +66,8 @@ internal static class PolicyRounds
 
     private static async Task ReadAsync(ClusterContext cluster, List<PolicyCopy.Waiter> group)
     {
-        var (began, deadline) = (cluster.Time.GetTimestamp(), cluster.Clock.Deadline);
+        var began = cluster.Time.GetTimestamp();
+        var deadline = cluster.Clock.Deadline;
         var read = await QuorumRead.RunAsync(cluster, PolicyTable.Key, deadline).OffScheduler()
             ?? await ReadByProposingAsync(cluster, deadline).OffScheduler();
         if (read is not null) cluster.Policies.Keep(TableOf(read.Entry), began);

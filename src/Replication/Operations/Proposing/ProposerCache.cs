@@ -61,7 +61,8 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         lock (_gate)
         {
             if (activeKey.Grain != grain) return;
-            (activeKey.Grain, _grains) = (null, _grains - 1);
+            activeKey.Grain = null;
+            _grains--;
             Unlist(activeKey);
             EndIfUnused(activeKey);
         }

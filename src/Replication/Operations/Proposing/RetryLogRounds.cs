@@ -16,11 +16,15 @@ internal static class RetryLogRounds
         this ClusterContext cluster, ReadOnlySpan<Change> changes, ReadOnlySpan<Entry> entries, Deadline deadline,
         ChangeRoute? route = null)
     {
-        var (log, epoch) = (cluster.RetryLog.Current, cluster.Terms.Epoch);
+        var log = cluster.RetryLog.Current;
+        var epoch = cluster.Terms.Epoch;
         var isEnough = log?.Version.Epoch >= epoch;
         foreach (var change in changes) isEnough = isEnough && !log!.Lacks(change);
         foreach (var entry in entries)
-            (isEnough, epoch) = (isEnough && !log!.Version.IsBehind(entry), Math.Max(epoch, entry.Epoch));
+        {
+            isEnough = isEnough && !log!.Version.IsBehind(entry);
+            epoch = Math.Max(epoch, entry.Epoch);
+        }
         return isEnough ? new(log) : new(WaitAsync(cluster, new([.. changes], epoch, route), deadline));
     }
 
@@ -32,7 +36,8 @@ internal static class RetryLogRounds
     {
         var waiter = new RetryLogCopy.Waiter(need);
         using var limit = cluster.Clock.At(deadline, () => waiter.TrySetResult(null));
-        var (lanes, writes) = (cluster.RetryLog.Waiting, need.Route is not null);
+        var lanes = cluster.RetryLog.Waiting;
+        var writes = need.Route is not null;
         if (lanes.Add(writes, waiter)) _ = lanes.RunAsync(writes, group => RunAsync(cluster, group));
         return await waiter.Task.OffScheduler();
     }

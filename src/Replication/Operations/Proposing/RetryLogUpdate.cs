@@ -65,6 +65,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             return await ChangeAsync(
                 RetryLogPage.Key,
                 new(cluster.Ids.Next(), RetryLogPage.Appendix(notes), Condition.Exists) { Kind = ChangeKind.Append });
+
+        // The segment is stored before the head is replaced, or a failure in between would lose its notes (rule R124).
         if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure)
             return failure;
         return await ReplaceAsync(head, head.Successor(notes, need.Epoch, clearedBy));
@@ -90,7 +92,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// </summary>
     private async Task<RetryLog?> ReadAsync()
     {
-        var (began, log) = (cluster.Clock.Now, cluster.RetryLog.Last);
+        var began = cluster.Clock.Now;
+        var log = cluster.RetryLog.Last;
         if (await ChosenAsync(RetryLogPage.Key, _deadline) is not { } read) return null;
         var pages = new Stack<RetryLogPage>([RetryLogPage.Of(read.Entry?.Value, read.Entry?.Revision ?? 0)]);
         while (pages.Peek().Previous is var revision && revision > log.Version.Revision)

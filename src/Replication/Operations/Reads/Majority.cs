@@ -22,10 +22,14 @@ internal static class Majority
         where T : class
     {
         var quorum = cluster.Replicas.Quorum;
+
+        // Answers from one configuration must not be counted by the voters of another (rule R45).
         if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
         var done = new TaskCompletionSource<IReadOnlyList<(NodeId, T)>?>(
             TaskCreationOptions.RunContinuationsAsynchronously);
-        var (gate, tally, answers) = (new Lock(), new Tally(quorum), new List<(NodeId, T)>());
+        var gate = new Lock();
+        var tally = new Tally(quorum);
+        var answers = new List<(NodeId, T)>();
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Clock.Until(deadline)));
         using var limit = cluster.Time.CreateTimer(
             _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);

@@ -45,7 +45,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?>? done)
     {
-        (_cluster, _key, _deadline) = (cluster, key, deadline);
+        _cluster = cluster;
+        _key = key;
+        _deadline = deadline;
         _done = done ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
         _quorum = cluster.Replicas.Quorum;
         _roundEnd = deadline.NotAfter(cluster.Clock.RoundEnd); // a longer read leaves no time to propose
@@ -115,7 +117,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         lock (_tally)
         {
             if (_isOver) return true;
-            (_asked, _isByGrain) = (_asked.With(from), _isByGrain || isOfGrain);
+            _asked = _asked.With(from);
+            _isByGrain = _isByGrain || isOfGrain;
             _tally.Add(from, reply);
             if (chosen is not null) _tally.Add(chosen);
             if (_tally.Verdict == ReadVerdict.Open) return false;
@@ -153,7 +156,11 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             if (_isOver) return;
             isLate = _isOver = _cluster.Clock.IsPast(_roundEnd);
             if (!isLate) _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
-            if (_owner is { } owner && !_isByGrain) (_asked, _owner) = (_asked - NodeSet.Of(owner), null);
+            if (_owner is { } owner && !_isByGrain)
+            {
+                _asked = _asked - NodeSet.Of(owner);
+                _owner = null;
+            }
         }
         if (isLate) End();
         else AskAll();
@@ -172,7 +179,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             lock (_tally)
             {
                 if (_isOver || (link = NextLink()) is null) break;
-                (_asked, _open, isOwner) = (_asked.With(link.Node), _open + 1, link.Node == _owner);
+                _asked = _asked.With(link.Node);
+                _open++;
+                isOwner = link.Node == _owner;
                 asked = new(_key, Epoch, _tally.Known) { WithPromise = _owner is not null && !isOwner };
             }
             if (_cluster.Replicas.Avoids(link)) Receive(link.Node, Avoided);
@@ -222,15 +231,21 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// </summary>
     private IReplicaLink? NextLink()
     {
-        var (turns, turn) = (_quorum.Members.Count + 1, _key.Text[^1] + _key.Text.Length);
-        var (next, lowest) = ((IReplicaLink?)null, int.MaxValue);
+        var turns = _quorum.Members.Count + 1;
+        var turn = _key.Text[^1] + _key.Text.Length;
+        IReplicaLink? next = null;
+        var lowest = int.MaxValue;
         foreach (var link in _cluster.Replicas.LinksOf(_quorum))
         {
             if (!(_quorum.Members - _asked).Contains(link.Node)) continue;
             if (link.Node == _cluster.Self || link.Node == _owner) return link;
             var tier = !link.IsReachable ? 2 : _cluster.Replicas.Slow.Contains(link.Node) ? 1 : 0;
             var rank = (tier * turns) + ((link.Node.Number + turn) % turns);
-            if (rank < lowest) (next, lowest) = (link, rank);
+            if (rank < lowest)
+            {
+                next = link;
+                lowest = rank;
+            }
         }
         return next;
     }

@@ -37,12 +37,17 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
 
     private async Task<long?> TryAsync(Deadline deadline)
     {
-        var (quorum, highest, heard) = (cluster.Replicas.Quorum, 0L, NodeSet.Of(cluster.Self));
+        var quorum = cluster.Replicas.Quorum;
+        var highest = 0L;
+        var heard = NodeSet.Of(cluster.Self);
         var peers = cluster.Replicas.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
         // A new disk comes last, because all its rows would be read.
         foreach (var peer in peers.OrderBy(link => Examined(link) == 0).ThenBy(cluster.Replicas.Avoids))
             if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
-                (highest, heard) = (Math.Max(highest, revision), heard.With(peer.Node));
+            {
+                highest = Math.Max(highest, revision);
+                heard = heard.With(peer.Node);
+            }
         // Last, so that it covers every row of a peer that was skipped because this replica had it.
         return quorum.IsMet(heard) && replica.Store.HighestRevision is { } own ? Math.Max(highest, own) : null;
     }
@@ -53,7 +58,8 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// </summary>
     private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, Deadline deadline)
     {
-        var (store, since) = (replica.Store, Examined(peer));
+        var store = replica.Store;
+        var since = Examined(peer);
         if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
         for (var highest = 0L; !cluster.Clock.IsPast(deadline);)
         {

@@ -27,22 +27,29 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
-        // If this fails, as it may at a node without a vote, the proposer of the key tries too.
+        // A retry is noted before it is applied, so that a delayed first attempt is recognized (rule R104). If that
+        // fails, as it may at a node without a vote, the node that proposes the change tries again.
         if (change.IsRetry && !key.IsVital) await NoteAsync([change], deadline);
-        // A node that was cut off has heard the other clocks by now.
+        // The date of a retry is checked again: a node that was cut off has heard the other clocks by now (rule R148).
         change = cluster.RetryLog.WithoutDoubtfulDate(change);
-        var (epoch, failed) = (ClearEpochs.Of(key, cluster.Terms.Epoch), default(NodeSet));
+        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
+        var failed = default(NodeSet);
         while (true)
         {
-            var (owner, sentAt) = (owners.OwnerOf(key, failed), cluster.Clock.Now);
+            var owner = owners.OwnerOf(key, failed);
+            var sentAt = cluster.Clock.Now;
             change = WithFence(change, epoch);
             var result = await ownerClient.ChangeAsync(owner, key, change, deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
             // An owner that has not answered in all that time would not close the fence in the one round that is left.
             if (cluster.Clock.IsPast(deadline) && result == OwnerClient.Silent(owner)) failed = failed.With(owner);
+
+            // The dispatch may have been applied, or may still be. Sending another now could apply the change twice.
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
+
+            // Only a fence report proves that the dispatch was not applied and never will be (rule R68).
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
             if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
@@ -77,21 +84,32 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     private async Task<(WriteResult, NodeSet)> SettleAsync(Doubt doubt, NodeSet failed, Deadline deadline)
     {
         var fence = doubt.Change.Fence!;
+
+        // If the log has a retry of this change, the doubt may be about that attempt, which no fence of ours covers.
         if (doubt.Unknown.IsForgotten && await IsNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = doubt.Change.ToOutcomeLookup(closing);
+
+        // A known outcome is worth one round beyond the deadline, but only while a majority is reachable.
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
         {
             var owner = owners.OwnerOf(doubt.Key, failed);
             var answer = await ownerClient.ChangeAsync(owner, doubt.Key, lookup, end);
+
+            // The entry has the id, so the change was applied. "Forgotten" means that its returned value is gone.
             if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
             if (answer is WriteResult.NotApplied { Fenced: { } report })
             {
+                // A missing id is final only under a term above the fence. Under a lower one, the lost dispatch could
+                // still be chosen, and the next one would apply the change twice (rule R69).
                 if (report.Counter > closing.Counter) return (await JudgeAsync(doubt, fence, report, end), failed);
+                continue;
             }
-            else if (owner != cluster.Self) failed = failed.With(owner);
+
+            // The lookup failed. Any node can close the fence, so the next owner is asked.
+            if (owner != cluster.Self) failed = failed.With(owner);
             else await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
         return (doubt.Unknown, failed);
@@ -108,6 +126,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             fence = fence with { Mark = Change.SentLongAgo };
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
         var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
+
+        // "Not applied" needs every id back to the fence's mark. Otherwise the id could be among those that are lost.
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
     }
 

@@ -16,8 +16,13 @@ public sealed class KeyOwners
     private readonly IAvailability _own;
     private readonly LocalProposers _local;
 
-    internal KeyOwners(ClusterContext cluster, PeerLinks links, IAvailability own, LocalProposers local) =>
-        (_cluster, _links, _own, _local) = (cluster, links, own, local);
+    internal KeyOwners(ClusterContext cluster, PeerLinks links, IAvailability own, LocalProposers local)
+    {
+        _cluster = cluster;
+        _links = links;
+        _own = own;
+        _local = local;
+    }
 
     /// <summary>
     /// The nodes that share the keys: the voters that do not yield, are neither slow nor cut off (rule R157), and whose
@@ -27,7 +32,8 @@ public sealed class KeyOwners
     {
         get
         {
-            var (members, silos) = (_cluster.Replicas.Quorum.Members, ActiveSilos);
+            var members = _cluster.Replicas.Quorum.Members;
+            var silos = ActiveSilos;
             var voters = members - Yielding;
             if (voters - _cluster.Replicas.Unfit is { IsEmpty: false } fit) voters = fit;
             // Embedded nodes that stop together still write the last states of their grains, under their share terms.
@@ -45,7 +51,8 @@ public sealed class KeyOwners
         get
         {
             // Added nodes get their keys when the change ends, so that keys move only once.
-            var (voters, self) = (_cluster.Replicas.Quorum.Old.Counted, NodeSet.Of(_cluster.Self));
+            var voters = _cluster.Replicas.Quorum.Old.Counted;
+            var self = NodeSet.Of(_cluster.Self);
             var all = _own.IsYielding || _own.IsFilling ? self : self - voters;
             foreach (var link in _links.All)
                 if (link.IsYielding || !voters.Contains(link.Node))
@@ -78,7 +85,8 @@ public sealed class KeyOwners
     public NodeId OwnerOf(Key key, NodeSet failed = default)
     {
         Span<NodeId> reached = stackalloc NodeId[NodeId.Last];
-        var (count, eligible) = (0, Eligible);
+        var count = 0;
+        var eligible = Eligible;
         if (_cluster.Node.HasVote && eligible.Contains(_cluster.Self)) reached[count++] = _cluster.Self;
         foreach (var link in _links.All)
             if ((eligible - failed).Contains(link.Node) && link.IsVoting)

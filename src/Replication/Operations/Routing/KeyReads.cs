@@ -77,7 +77,8 @@ internal sealed class KeyReads(
 
         public void Take(Reply seen, ChosenEntry? chosen)
         {
-            var (known, answer) = (request.Read.Known, seen as Reply.ReadAnswer);
+            var known = request.Read.Known;
+            var answer = seen as Reply.ReadAnswer;
             if (chosen is not null && (chosen.Ballot == known || chosen.Ballot == answer?.Accepted))
                 chosen = chosen with { Entry = null };
             reply(new PeerReply.GrainAnswer(answer?.Accepted == known ? answer with { Entry = null } : seen, chosen));

@@ -25,6 +25,8 @@ internal sealed class OwnerClient(
     public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
         if (owner == cluster.Self) return operations.ChangeAsync(key, change, deadline);
+
+        // Without key grains, a node that is the only writer of a key saves the hop to its owner (rule R110).
         var mayBypass = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
         if (!mayBypass || cluster.Replicas.Slow.Contains(cluster.Self))
             return ChangeAtAsync(owner, key, change, deadline);
@@ -44,7 +46,8 @@ internal sealed class OwnerClient(
     /// <param name="isWanted">Null: always.</param>
     public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline, Func<bool>? isWanted = null)
     {
-        for (var failed = default(NodeSet); ;)
+        var failed = default(NodeSet);
+        while (true)
         {
             var owner = owners.OwnerOf(key, failed);
             var proposed = await (owner == cluster.Self
@@ -52,6 +55,8 @@ internal sealed class OwnerClient(
                 : StepAtAsync(owner, key, step, deadline));
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
+
+            // The lock request was handed back, because the key may have another owner by now (rule R96).
             if (proposed.Result is WriteResult.ConditionFailed) continue;
             if (owner != cluster.Self) failed = failed.With(owner);
             else if (!cluster.Node.HasVote || cluster.Replicas.LacksMajority) return proposed;
@@ -92,6 +97,7 @@ internal sealed class OwnerClient(
     private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
         {
+            // Only a change that was never sent may be proposed here: the owner could apply it as well (rule R17).
             null => await operations.ChangeAsync(key, change, deadline),
             PeerReply.Written written => written.Result,
             _ => Silent(owner),
@@ -107,7 +113,8 @@ internal sealed class OwnerClient(
     {
         if (links.Find(owner) is not { } link) return Task.FromResult<PeerReply?>(null);
         var done = new TaskCompletionSource<PeerReply?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var (left, reply) = (cluster.Clock.Until(deadline), (Action<PeerReply>)done.SetResult);
+        var left = cluster.Clock.Until(deadline);
+        var reply = (Action<PeerReply>)done.SetResult;
         var span = request is PeerRequest.Forward
             ? NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, owner)
             : null;

@@ -19,6 +19,8 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
     public async Task AnswerAsync(PeerRequest.ForOwner request, Action<PeerReply> reply)
     {
         using var span = NodeTraces.Enter("owner", request.Trace, cluster.Self);
+
+        // A request that arrives late is refused: its client may have given up, and written something newer since.
         var inTime = cluster.Clock.DeadlineIn(request.Deadline - cluster.StoreTime.OwnUnixNow + PingDrift);
         PeerReply answer;
         try

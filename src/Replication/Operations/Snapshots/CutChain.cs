@@ -47,6 +47,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);
         next!.Send(cut with { Rest = cut.Rest - NodeSet.Of([next.Node]) }, answer =>
         {
+            // If this replica has written since its snapshot, the snapshots may share no instant (rule R80).
             var problem = ProblemOf(answer) ?? (hold.IsUnbroken ? null : TooSlow(next.Node));
             hold.End();
             limit.Dispose();

@@ -84,7 +84,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
             var keys = new KeySelection(new(name.Text, KeySpan.Above(name.Text)), Descending: false, ShowsSystem: true);
             if (await MergeAsync(keys, 1) is not { } merged) return null;
             var entry = merged.Winners.SingleOrDefault().Row.Entry;
-            (_slots[name], _slotBytes) = (slot = SlotState.Of(entry), _slotBytes + (entry?.Bytes ?? 0));
+            slot = SlotState.Of(entry);
+            _slots[name] = slot;
+            _slotBytes += entry?.Bytes ?? 0;
         }
         return slot.Resolve(key, locked);
     }
@@ -94,7 +96,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         var ask = new PeerRequest.Page(keys, limit, PeerRequest.Page.MaxBytes) { Snapshot = cut };
         if (await AskAllAsync(ask) is not { } pages) return null;
         var epoch = pages.Max(page => page.Epoch);
-        var (merge, winners, disputed) = (new PageMerge(pages, keys), new List<Winner>(pages[0].Keys.Count), 0);
+        var merge = new PageMerge(pages, keys);
+        var winners = new List<Winner>(pages[0].Keys.Count);
+        var disputed = 0;
         while (winners.Count < limit && merge.MoveNext())
         {
             var newest = Newest(merge.Key, merge.Rows, pages, epoch, out var isDisputed);
@@ -110,13 +114,18 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <returns>The index of its snapshot; -1 if none has an entry.</returns>
     private static int Newest(Key key, PageRow[] rows, PeerReply.Page[] pages, long epoch, out bool isDisputed)
     {
-        var (newest, highest) = (-1, Ballot.None);
+        var newest = -1;
+        var highest = Ballot.None;
         isDisputed = false;
         for (var i = 0; i < rows.Length; i++)
         {
             var accepted = key.IsSystem || pages[i].Epoch == epoch ? rows[i].Accepted : Ballot.None;
             isDisputed |= i > 0 && accepted != highest;
-            if (accepted > highest) (newest, highest) = (i, accepted);
+            if (accepted > highest)
+            {
+                newest = i;
+                highest = accepted;
+            }
         }
         return newest;
     }
@@ -132,7 +141,8 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     {
         for (var from = 1; from < _nodes.Length; from++)
         {
-            var (first, last) = (winners.FindIndex(w => w.From == from), winners.FindLastIndex(w => w.From == from));
+            var first = winners.FindIndex(w => w.From == from);
+            var last = winners.FindLastIndex(w => w.From == from);
             if (first < 0) continue;
             var span = new KeySpan(winners[first].Row.Key.Text, KeySpan.Above(winners[last].Row.Key.Text));
             var fetch = ask with { Keys = ask.Keys with { Span = span }, WithEntries = true };
@@ -156,7 +166,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <summary>No other replica can stand in for it (rule R84).</summary>
     private async Task<PeerReply.Page?> AskAsync(NodeId node, PeerRequest.Page ask)
     {
-        for (; ; await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None))
+        while (true)
         {
             if (cluster.Replicas.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, is not a voter.");
@@ -165,6 +175,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
             if (reply is PeerReply.Snapshot { Problem: { } lost }) return Fail<PeerReply.Page>(lost);
             if (cluster.Clock.IsPast(_deadline))
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, does not answer.");
+            await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None);
         }
     }
 

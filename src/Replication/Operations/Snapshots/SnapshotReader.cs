@@ -75,18 +75,21 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)
     {
-        for (var deadline = cluster.Clock.Deadline; ; await cluster.Clock.PauseAsync(RetryPause, cancellation))
+        var deadline = cluster.Clock.Deadline;
+        while (true)
         {
             cancellation.ThrowIfCancellationRequested();
             if (!await MayServeAsync()) return default;
             var (start, problem) = await TryCutAsync();
             if (start is not null || cluster.Clock.IsPast(deadline)) return (start, problem);
+            await cluster.Clock.PauseAsync(RetryPause, cancellation);
         }
     }
 
     private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync()
     {
-        var (quorum, turn) = (cluster.Replicas.Quorum, cluster.Seeds.Next());
+        var quorum = cluster.Replicas.Quorum;
+        var turn = cluster.Seeds.Next();
         var chain = cluster.Replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
             ?? cluster.Replicas.SmallestQuorum(quorum, _ => true, turn);
         if (chain is not { } nodes) return default;

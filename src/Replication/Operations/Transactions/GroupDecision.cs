@@ -62,6 +62,8 @@ internal sealed class GroupDecision(
         if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
             return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
         var states = TransactionRules.States(entries);
+
+        // An earlier attempt is looked for in the chosen entries, because this group may never commit (rule R113).
         var (earlier, stamp) =
             await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
@@ -73,9 +75,15 @@ internal sealed class GroupDecision(
         if (LockCodec.WriteRecord(writes) is not { } record)
             return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
         if (Writes.Count > 0 && _bytes + record.Bytes.Length > Limits.ValueBytes) return null;
-        if (writes.Count > 0) (_record, _bytes) = (Writes.Count == 0 ? record : null, _bytes + record.Bytes.Length);
+        if (writes.Count > 0)
+        {
+            _record = Writes.Count == 0 ? record : null;
+            _bytes = _bytes + record.Bytes.Length;
+        }
         foreach (var (key, write) in writes)
             Writes[key] = Writes.TryGetValue(key, out var last) ? Joined(last, write) : write;
+
+        // Even a member without writes waits for the commit: it may have read those of earlier members (rule R114).
         Decided.Add(member);
         return null;
     }

@@ -36,29 +36,36 @@ internal sealed class GroupExecution(
     {
         cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
         for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
-        var (decided, result) = (new List<GroupMember>(), (WriteResult?)null);
+        var decided = new List<GroupMember>();
+        WriteResult? result = null;
         try
         {
-            var (setback, extended) = (await _locked.Task, (TransactionPlan?)null);
+            var setback = await _locked.Task;
+            TransactionPlan? extended = null;
             if (setback is null && First.MoreKeys is not null)
-                setback = await LockMoreAsync(extended = TransactionRules.Extended(First, _entries), deadline);
+            {
+                extended = TransactionRules.Extended(First, _entries);
+                setback = await LockMoreAsync(extended, deadline);
+            }
             if (setback is not null)
             {
                 Fail(setback);
                 return;
             }
-            if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return; // rule R90
+
+            // A clear came between the locks, so these entries never existed at the same time (rule R90).
+            if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return;
             var decision = new GroupDecision(cluster, group, _entries, policies);
             await decision.RunAsync(extended);
-            if ((decided = decision.Decided).Count > 0)
-                result = await CommitAsync(decision.Writes, decision.Record, deadline);
+            decided = decision.Decided;
+            if (decided.Count > 0) result = await CommitAsync(decision.Writes, decision.Record, deadline);
         }
         finally
         {
             cluster.Transactions.End(slot.Execution, _end);
             if (decided.Count == 0) _ = AbortAsync();
         }
-        // One that only reads has no outcome to be in doubt about: it reads again.
+        // A transaction that only reads has no outcome to be in doubt about: it reads again.
         foreach (var member in decided)
             if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
                 member.Outcome = result;
@@ -86,7 +93,8 @@ internal sealed class GroupExecution(
         if (group.Keys.Count == held) return _locked.Task;
         Array.Resize(ref _entries, group.Keys.Count);
         Array.Resize(ref _locks, group.Keys.Count);
-        (_missing, _locked) = (group.Keys.Count - held, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        _missing = group.Keys.Count - held;
+        _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
         return _locked.Task;
     }
@@ -124,6 +132,8 @@ internal sealed class GroupExecution(
     {
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         var (revision, hasWon) = await slots.DecideAsync(slot.Execution, record, end);
+
+        // The commit may be chosen. Releasing the keys without their writes could lose a part of it (rule R92).
         if (hasWon is null && writes.Count > 0)
         {
             slots.GiveBack(slot, 0); // its locks stay, until the slot can be read
@@ -131,6 +141,8 @@ internal sealed class GroupExecution(
             return Undecided;
         }
         group.Released = FinishAsync(hasWon is true ? writes : NoWrites, revision);
+
+        // Another node may have aborted the execution and freed a key early, so even its reads do not count (rule R91).
         if (hasWon is not true) return null;
         _end = writes.Count > 0 ? ExecutionEnd.Committed : ExecutionEnd.Unchanged;
         return TransactionRules.Done;

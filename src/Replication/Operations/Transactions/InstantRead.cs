@@ -23,7 +23,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
     public async Task<WriteResult?> TryAsync(
         TransactionPlan plan, Change stamp, Deadline deadline, KeyState[]? first = null)
     {
-        var (began, before) = (cluster.Clock.Now, (KeyState[]?)null);
+        var began = cluster.Clock.Now;
+        KeyState[]? before = null;
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
@@ -34,6 +35,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
+
+            // The further keys were derived from states that have changed since, so they may be the wrong ones.
             if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
             var elapsed = cluster.Clock.Now - began;
             if (states.Length == 1
@@ -60,6 +63,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
             if (await EarlierCommits.FindAsync(cluster, plan, stamp, entries, states, deadline) is ({ } earlier, _))
                 return earlier;
         }
+
+        // A decision that writes counts only under locks: the keys may have changed since this instant.
         return (await plan.Decide(states, stamp.LastSentBy)).Updates.Count == 0 ? TransactionRules.Done : null;
     }
 
@@ -78,7 +83,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
     private async Task<ProvenEntry?[]?> ProveTogetherAsync(
         TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
     {
-        var (proven, ask) = (new ProvenEntry?[plan.Keys.Count], new PeerRequest.Ballots(plan.Keys));
+        var proven = new ProvenEntry?[plan.Keys.Count];
+        var ask = new PeerRequest.Ballots(plan.Keys);
         var answers = await new NearestMajority<PeerReply.Ballots>(cluster, ask, ask, cluster.Timing.Hedge).AskAsync();
         if (answers is not [(_, var own), ..]
             || answers.Any(one => one.Answer.Epoch != own.Epoch || one.Answer.Held.Count != proven.Length))
@@ -86,7 +92,8 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
         var bytes = 0L;
         for (var i = 0; i < proven.Length; i++)
         {
-            var (accepted, epoch) = (own.Held[i].Accepted, ClearEpochs.Of(plan.Keys[i], own.Epoch));
+            var accepted = own.Held[i].Accepted;
+            var epoch = ClearEpochs.Of(plan.Keys[i], own.Epoch);
             if (!AllHold(answers, i, accepted)) continue;
             if (known[i].Accepted != accepted || known[i].Read?.Epoch != epoch)
                 known[i] = (accepted, ReadRow(plan.Keys[i], accepted, epoch));

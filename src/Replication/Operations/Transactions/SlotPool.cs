@@ -111,7 +111,10 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         while (await proposers.ProposeAsync(slot.SlotKey, abort, deadline) is { Entry: { } entry } proposed)
         {
             if (proposed.Result is WriteResult.Committed opened) return opened.Revision;
-            var (state, last) = (SlotState.Of(entry), slot with { Revision = entry.Revision - 1 });
+
+            // The record may be the only copy of committed writes, so they are applied before it is replaced (R94).
+            var state = SlotState.Of(entry);
+            var last = slot with { Revision = entry.Revision - 1 };
             var releases = state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
             abort = entry.IsTombstone

@@ -113,7 +113,8 @@ internal sealed class TransactionQueue(
 
     private List<TransactionGroup> FormGroups()
     {
-        var (groups, queue) = (new List<TransactionGroup>(), _waiting.ToArray());
+        var groups = new List<TransactionGroup>();
+        var queue = _waiting.ToArray();
         _waiting.Clear();
         _wanted.Clear();
         foreach (var member in queue)

@@ -57,6 +57,8 @@ public static class TransactionRules
             return plan.JoinReceipts(receipts) is { } receipt
                 ? new WriteResult.Committed(0, false) { Value = receipt }
                 : OutcomeTable.Forgotten;
+
+        // An id without its receipt, or keys that may have dropped the id: running it again could commit it twice.
         return found.Count == 0 && (plan.IsRuledOut?.Invoke(IsUntouched) ?? plan.MayWrite.All(IsUntouched))
             ? null
             : OutcomeTable.Forgotten;

@@ -18,7 +18,8 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     public async ValueTask<WriteResult?> RefusalAsync(TransactionPlan plan, Deadline deadline)
     {
         if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
-        var (values, bytes) = (0L, 0L);
+        var values = 0L;
+        var bytes = 0L;
         foreach (var (index, key) in plan.Keys.Index())
         {
             if (replica.Rows.IsCold(key) && !await FetchAsync(plan.Keys.Skip(index).Take(FetchedTogether), deadline))
