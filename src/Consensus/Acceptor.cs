@@ -1,6 +1,8 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>A new state and a reply. The shell makes the state durable before it sends the reply (rule R5).</summary>
+/// <summary>
+/// An acceptor's new state and its reply. The caller must make the state durable before it sends the reply (rule R5).
+/// </summary>
 /// <param name="Row">The register after the step; null when the key is absent.</param>
 public readonly record struct Step(ReplicaState State, Register? Row, Reply Reply);
 
@@ -11,6 +13,7 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 /// </summary>
 public static class Acceptor
 {
+    /// <summary>Decides a request on the row of its key, and checks the invariants of the result.</summary>
     public static Step On(ReplicaState state, Register? row, Request request)
     {
         var step = Decide(state, row, request);
@@ -39,7 +42,7 @@ public static class Acceptor
         return new(step.State, new Register(rejected.Promised, chosen.Ballot, chosen.Entry), Reply.Acceptance.Instance);
     }
 
-    /// <summary>What no step may do, whatever its request.</summary>
+    /// <summary>Throws if a step breaks an invariant of the acceptor, such as by lowering a promise.</summary>
     internal static void Check(ReplicaState state, Register? row, Step step)
     {
         var floor = step.State.Floor;
@@ -85,7 +88,7 @@ public static class Acceptor
         return step with { State = step.State with { Epoch = state.Epoch } };
     }
 
-    /// <param name="state">In the epoch of the request.</param>
+    /// <param name="state">The replica's state, already moved to the clear epoch of the request.</param>
     private static Step Answer(ReplicaState state, Register? row, Request request) =>
         request switch
         {
@@ -118,8 +121,9 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// The floor and the epoch that is reported are of one moment: what this replica promised before, it promised in
-    /// an epoch up to that one (rule R42). The ballot of the floor is kept: nothing was erased.
+    /// Raises the lower bound for future revisions, and reports the clear epoch in the same step. So every promise that
+    /// lacked the new bound was made in an epoch up to the reported one (rule R42). The ballot of the floor is kept,
+    /// because nothing was erased.
     /// </summary>
     private static Step Raise(ReplicaState state, Register? row, long revision)
     {
@@ -127,7 +131,7 @@ public static class Acceptor
         return new(state with { Floor = floor }, row, new Reply.CurrentEpoch(state.Epoch));
     }
 
-    /// <summary>A live value is never erased (rule R30). An absent row is already erased.</summary>
+    /// <summary>Erases a row, unless it holds a live value (rule R30). An absent row counts as erased.</summary>
     private static Step OnErase(ReplicaState state, Register? row, Request.Erase m)
     {
         if (row is not { } held) return new(state, row, Reply.Acceptance.Instance);
@@ -139,8 +143,9 @@ public static class Acceptor
         Raise(state with { Seal = Ballot.Max(state.Seal, m.Ballot) }, row, m.Revision);
 
     /// <summary>
-    /// Other voters divide the keys in another way, and if both divisions counted, a key could have two owners. So a
-    /// seal takes the place of the earlier promises (rule R78).
+    /// Returns the state in which the keys are divided among the given voters. Promises that were made for another
+    /// division are replaced by one promise for all keys, the seal. If both divisions counted, a key could have two
+    /// owners (rule R78).
     /// </summary>
     private static ReplicaState Divided(ReplicaState state, NodeSet voters) =>
         state.Shares.Terms.IsEmpty || state.Shares.Voters == voters
@@ -205,8 +210,8 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// The promise of the row or the floor, the seal (rule R74), or that to the owner of the key's share (rule R56).
-    /// A key has no value if it is absent, only promised, a tombstone, or of an older epoch.
+    /// The highest ballot that this replica has promised for a key: in its row (or the floor, without a row), for all
+    /// keys (rule R74), or for all keys of its owner (rule R56).
     /// </summary>
     public static Ballot Promised(ReplicaState state, Register? row, Key key)
     {
@@ -216,7 +221,8 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// An entry of an older epoch reads as absent (rule R23). A floor never counts as an accepted ballot (rule R2).
+    /// The accepted ballot and the entry that this replica reports for a row. An entry of an older epoch reads as
+    /// absent (rule R23). A floor never counts as an accepted ballot (rule R2).
     /// </summary>
     private static (Ballot Accepted, Entry? Entry) Current(ReplicaState state, Register? row) =>
         row is { Entry: { } entry } held && entry.Epoch == state.Epoch

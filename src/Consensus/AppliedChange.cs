@@ -11,14 +11,14 @@ public readonly record struct AppliedChange(
 {
     public bool ReturnedValue { get; init; }
 
-    /// <summary>The value that it returned, as long as the entry has room for it (rule R18).</summary>
+    /// <summary>The value that the change returned, as long as the entry has room for it (rule R18).</summary>
     public Value? Value { get; init; }
 
-    /// <summary>Whether it is this request, and not a different one with the same id.</summary>
+    /// <summary>Whether this records the given request, and not a different one with the same id.</summary>
     public bool IsOf(OperationId id, uint fingerprint) =>
         Id == id && (fingerprint == 0 || Fingerprint == 0 || fingerprint == Fingerprint);
 
-    /// <summary>Null if the value that it returned was dropped.</summary>
+    /// <summary>The result that a retry gets; null if the value that the change returned was dropped.</summary>
     public WriteResult.Committed? Result =>
         ReturnedValue && Value is null ? null : new(Revision, Created, Number) { Value = Value };
 }

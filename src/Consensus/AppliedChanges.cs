@@ -42,7 +42,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     /// <summary>The highest revision among the changes, or 0 without changes.</summary>
     public long HighestRevision { get; }
 
-    /// <summary>The latest of their times, in Unix milliseconds; 0 if none has one.</summary>
+    /// <summary>The latest time recorded with any of the changes, in Unix milliseconds; 0 if none has one.</summary>
     public long LatestTime { get; }
 
     public static AppliedChanges Create(ReadOnlySpan<AppliedChange> changes)
@@ -56,6 +56,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         new(Count + 1, Math.Max(HighestRevision, change.Revision), Join(_bytes.Span, change),
             Math.Max(LatestTime, change.SentBy));
 
+    /// <summary>Returns the list with a change added and the oldest one dropped.</summary>
     /// <param name="change">Newer than all others.</param>
     /// <param name="pushedOut">The oldest change, which is dropped.</param>
     public AppliedChanges Replace(AppliedChange change, out AppliedChange pushedOut)
@@ -79,7 +80,10 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         return null;
     }
 
-    /// <summary>Writes the changes up to a revision. One of more than so many bytes loses its value.</summary>
+    /// <summary>
+    /// Encodes the changes up to a revision. A change of more than <paramref name="longest"/> bytes is written without
+    /// the value that it returned.
+    /// </summary>
     /// <param name="written">Receives their ids.</param>
     internal void WriteUpTo(ByteWriter to, long revision, int longest, IdFilter written)
     {
@@ -115,7 +119,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         to.Raw(_bytes.Span);
     }
 
-    /// <summary>Each is looked at, and none is kept apart.</summary>
+    /// <summary>Reads and validates a list of changes, which stays encoded.</summary>
     /// <exception cref="CodecException">They are not in the format.</exception>
     public static AppliedChanges Read(ref ByteReader from)
     {

@@ -11,7 +11,7 @@ namespace OrleansKv.Consensus;
 /// </param>
 public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
 {
-    /// <summary>The numbers of one term: its prepare, and at most one fewer accepts.</summary>
+    /// <summary>The sequence numbers in one term: one for its prepare, and the rest for its accepts.</summary>
     public const long TermLength = 1 << 20;
 
     /// <summary>Lower than every ballot of a proposer: nothing is accepted or promised.</summary>
@@ -22,18 +22,22 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
     /// <summary>The ballot of this term's prepare.</summary>
     public Ballot Term => this with { Seq = Seq - (Seq % TermLength) };
 
-    /// <summary>Nothing can follow under this term: the next number belongs to another key.</summary>
+    /// <summary>Whether this ballot uses up its term. The next sequence number may belong to another key.</summary>
     public bool IsLastOfTerm => Seq % TermLength == TermLength - 1;
 
-    /// <summary>Whether the term is a part of a share term, and something was sent under it.</summary>
+    /// <summary>
+    /// Whether this is the ballot of an accept under a <see cref="ShareClaim"/>, which needs no prepare.
+    /// </summary>
     public bool IsClaimed => Seq > TermLength && Seq % TermLength > 0;
 
-    /// <summary>Whether it is above this share term with all its parts.</summary>
+    /// <summary>Whether this ballot is above a <see cref="ShareTerm"/> and all the per-key terms within it.</summary>
     public bool Outranks(Ballot share) => this > share with { Seq = long.MaxValue };
 
     public Ballot Next() => this with { Seq = Seq + 1 };
 
-    /// <summary>Above every ballot with this counter, and below every term with a higher one (rule R74).</summary>
+    /// <summary>
+    /// Returns a ballot above every ballot with this counter, and below every term with a higher one (rule R74).
+    /// </summary>
     public Ballot Seal() => new(Counter + 1, new(1), Boot: 0, Seq: 0);
 
     public Ballot Previous() => this with { Seq = Seq - 1 };

@@ -43,10 +43,10 @@ public sealed class Batch
     /// <summary>The ids that this node has seen the key drop (rules R108 and R125); null: none.</summary>
     internal DroppedIds? DroppedIds { get; init; }
 
-    /// <summary>Null: the time of the store is taken never to step.</summary>
+    /// <summary>Detects wrong stored times and clock steps. Null: the clocks are assumed never to step.</summary>
     internal IProposerClock? Clock { get; init; }
 
-    /// <summary>Only needed with <see cref="DroppedIds"/>.</summary>
+    /// <summary>The key of the batch, for lookups in <see cref="DroppedIds"/>.</summary>
     internal Key Key { get; init; }
 
     /// <summary>The entry after the batch; the starting entry if nothing was altered.</summary>
@@ -57,11 +57,12 @@ public sealed class Batch
     /// <summary>Whether operations were left out because the entry is locked (rule R95).</summary>
     internal bool HasWaiters { get; private set; }
 
-    /// <summary>The lock that the oldest transaction among them asks for.</summary>
+    /// <summary>The lock that the oldest waiting transaction asks for; null if no transaction waits.</summary>
     internal KeyLock? OldestWaiter { get; private set; }
 
     public IReadOnlyList<(Proposal Proposal, WriteResult Result, long Revision)> Items => _items;
 
+    /// <summary>Decides the proposals in order, beginning with the given entry.</summary>
     /// <param name="start">The adopted or last chosen entry, or <see cref="Entry.Unwritten"/>.</param>
     /// <param name="remembered">
     /// The number of ids an entry keeps; at least the number of changes in the batch.
@@ -82,7 +83,7 @@ public sealed class Batch
                 proposal.Sent(revision);
     }
 
-    /// <summary>Forgets these revisions, because no replica has stored the entry.</summary>
+    /// <summary>Undoes <see cref="MarkSent"/>, once it is certain that no replica has stored the entry.</summary>
     public void MarkRefused()
     {
         foreach (var (proposal, _, revision) in _items)
@@ -90,6 +91,7 @@ public sealed class Batch
                 proposal.Refused();
     }
 
+    /// <summary>Decides a proposal on the current entry, and adds it to the batch with its result.</summary>
     /// <returns>False if it has to wait for a lock.</returns>
     internal bool Add(Proposal proposal)
     {
@@ -116,7 +118,9 @@ public sealed class Batch
 
     private WriteResult Unaltered => new WriteResult.Committed(Entry.Revision, false);
 
-    /// <summary>Heals the entry before a change or a transaction is judged by its times (rule R151).</summary>
+    /// <summary>
+    /// Corrects times that a fast clock has left in the entry, before a retry is judged by them (rule R151).
+    /// </summary>
     private void LowerFutureTimes()
     {
         if (Entry.Lock is not null || Clock?.CorrectionOf(FutureTimes.LatestOf(Entry)) is not { } now) return;
@@ -134,7 +138,10 @@ public sealed class Batch
         return false;
     }
 
-    /// <summary>The tombstone keeps its ids, so retries are still recognized (rule R116).</summary>
+    /// <summary>
+    /// Raises the revision of a tombstone to a floor. The tombstone keeps its ids, so retries are still recognized
+    /// (rule R116).
+    /// </summary>
     private (WriteResult Result, Entry? After) RaiseTombstone(long floor)
     {
         if (Entry.Revision >= floor) return (Unaltered, null);
@@ -147,7 +154,10 @@ public sealed class Batch
         return (Unaltered, Entry with { Revision = floor });
     }
 
-    /// <summary>A key without an entry takes the next revision, as it does for the identity (rule R89).</summary>
+    /// <summary>
+    /// Locks the key for a transaction. The revision stays, except that a key without an entry gets a tombstone at the
+    /// next one (rule R89).
+    /// </summary>
     private (WriteResult Result, Entry? After) Take(LockStep.Take take)
     {
         // A repeated request finds its own lock. Any other execution must wait, or both would decide on one value.
@@ -159,7 +169,9 @@ public sealed class Batch
         return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
     }
 
-    /// <summary>Ends a lock, and applies its write if the key is still at the base (rule R93).</summary>
+    /// <summary>
+    /// Ends a lock, and applies its write if the key still has the revision that was locked (rule R93).
+    /// </summary>
     private (WriteResult Result, Entry? After) Release(LockStep.Release release)
     {
         // A late or repeated release must not remove the lock of another execution.
@@ -171,7 +183,10 @@ public sealed class Batch
             : (Unaltered, Entry with { Lock = null });
     }
 
-    /// <summary>The revision stays. A lock is awaited: its write may add a value to the history (rule R135).</summary>
+    /// <summary>
+    /// Removes revisions from the history, without changing the key's revision. Waits for a lock, whose write may add a
+    /// value to the history (rule R135).
+    /// </summary>
     private (WriteResult Result, Entry? After) Trim(LockStep.Trim trim)
     {
         if (Entry.Lock is not null) return (Waits, null);
@@ -180,7 +195,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Looks up the id first: a change that was sent before may already be in the entry (rule R16).
+    /// Decides one change, and returns its result with the new entry, if any. The guards are in order: a change is
+    /// judged by its condition only once it is certain that no attempt of it was applied.
     /// </summary>
     private (WriteResult Result, Entry? After) Decide(Proposal proposal, Change change)
     {

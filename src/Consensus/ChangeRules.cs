@@ -16,6 +16,7 @@ public static class ChangeRules
     /// </summary>
     public static bool MetOverdue(this WriteResult result) => result is WriteResult.ConditionFailed { IsOverdue: true };
 
+    /// <summary>Computes the value, the expiry and the result that a change produces.</summary>
     /// <param name="entry">The condition of the change holds for it, and its value is not overdue.</param>
     internal static Update Apply(Change change, Entry entry) => change.Kind switch
     {
@@ -64,12 +65,14 @@ public static class ChangeRules
     private static bool IsJson(string type) => type.Split(';')[0].Trim() is var bare
         && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>The expiry of the change counts only if it creates the key.</summary>
+    /// <summary>
+    /// The expiry after an increment or an append: the key keeps its own, unless the change creates it.
+    /// </summary>
     private static UnixTime KeptExpiry(Change change, Entry entry) =>
         entry.IsTombstone ? change.Expiry : new(entry.ExpiresAt);
 }
 
-/// <summary>How a change updates an entry, and what it returns, to a retry as well (rule R18).</summary>
+/// <summary>The value and the expiry that a change writes, and what it returns to its client (rule R18).</summary>
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Refusal">Not null: nothing is changed.</param>
 internal readonly record struct Update(

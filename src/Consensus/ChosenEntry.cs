@@ -2,7 +2,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>The entry that a proposer's term has chosen last (rule R123).</summary>
 /// <param name="Ballot">The ballot under which a majority accepted it.</param>
-/// <param name="Entry">Null on its way to a reader that gets the entry of this ballot from a replica.</param>
+/// <param name="Entry">The entry; omitted if the reader already gets it from a replica.</param>
 public sealed record ChosenEntry(Ballot Ballot, Entry? Entry);
 
 /// <summary>A read that asks a proposer for its <see cref="ChosenEntry"/>.</summary>
@@ -14,6 +14,7 @@ public abstract class ChosenQuery(long epoch, long configurationEpoch)
 
     public long ConfigurationEpoch => configurationEpoch;
 
+    /// <summary>Receives the proposer's answer.</summary>
     /// <param name="chosen">Null if the proposer has none to offer.</param>
     public abstract void Take(ChosenEntry? chosen);
 }

@@ -6,9 +6,10 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public static class ClearEpochs
 {
-    /// <summary>Below every epoch of a replica, which start at 1.</summary>
+    /// <summary>The fixed epoch of the keys that survive a clear. The epochs of ordinary keys start at 1.</summary>
     public const long OfSystemKeys = 0;
 
+    /// <summary>The epoch that an entry of this key must have to count as present.</summary>
     /// <param name="epoch">The clear epoch of the replica.</param>
     public static long Of(Key key, long epoch) => key.IsSystem ? OfSystemKeys : epoch;
 

@@ -14,7 +14,8 @@ public sealed record ClusterConfiguration(
     public ImmutableArray<Voter> Next { get; init; } = [];
 
     /// <summary>
-    /// A replacement that a program below feature level 3 has begun. One node decided about those, without consensus.
+    /// Whether this is a disk replacement that a release below feature level 3 began. One node decided those, without
+    /// consensus.
     /// </summary>
     public bool IsOfOlderProgram { get; init; }
 
@@ -80,6 +81,7 @@ public sealed record ClusterConfiguration(
     }
 }
 
+/// <summary>A node, with the disk whose answers count toward a majority.</summary>
 /// <param name="DiskId">
 /// The random id of the disk of the voter; another disk with the same node name has no vote (rule R36).
 /// </param>
@@ -92,6 +94,6 @@ public sealed record Voter(NodeId Node, Guid DiskId)
     /// The boot number in ballots. A new disk of a node starts to count its boots at 1 again, so those of each disk
     /// have a range of their own (rule R44).
     /// </summary>
-    /// <param name="boot">The number of the start of the disk.</param>
+    /// <param name="boot">How often the disk has been opened.</param>
     public long BallotBoot(long boot) => ((Joined - 1) << 32) + boot;
 }

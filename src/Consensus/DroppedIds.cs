@@ -23,18 +23,23 @@ public sealed class DroppedIds
 
     private const int BlockBytes = 128 * 1024;
 
-    /// <summary>4 MiB are kept however old they are.</summary>
+    /// <summary>The blocks that are kept however old they are: 4 MiB.</summary>
     private const int MinBlocks = 32;
 
-    /// <summary>32 MiB: about 800,000 ids of one key, or half as many of different keys.</summary>
+    /// <summary>
+    /// The most blocks that are kept. They take 32 MiB, and hold about 800,000 ids of one key, or half as many of
+    /// different keys.
+    /// </summary>
     private const int MaxBlocks = 256;
 
-    /// <summary>Has room for the receipt of an ordinary transaction.</summary>
+    /// <summary>
+    /// The most bytes kept for one change, which is enough for the results of an ordinary transaction.
+    /// </summary>
     private const int LongestChange = 512;
 
     private const int LongestRecord = Limits.KeyBytes + (Limits.AppliedChanges * LongestChange) + 64;
 
-    /// <summary>Oldest first. Also the lock.</summary>
+    /// <summary>The blocks of records, oldest first. Also the lock for their contents.</summary>
     private readonly List<Block> _blocks = [];
 
     /// <summary>Whether the entry has dropped an id so soon that its sender may still be waiting.</summary>
@@ -52,7 +57,9 @@ public sealed class DroppedIds
     }
 
     /// <summary>Keeps the ids that an entry has and a later one lacks.</summary>
-    /// <param name="chosen">It must be known to be chosen: otherwise its changes may never have taken effect.</param>
+    /// <param name="chosen">
+    /// The earlier entry. It must be known to be chosen, or its changes may never have taken effect.
+    /// </param>
     public void Add(Key key, Entry chosen, Entry later)
     {
         if (later.Since <= chosen.Since || !IsBusy(later)) return;
@@ -89,8 +96,10 @@ public sealed class DroppedIds
             !change.IsRetry && change.LastSentBy.Milliseconds - found.SentBy > RetryNote.Window;
     }
 
-    /// <summary>Looks for a change below a horizon, downward, until a revision is missing.</summary>
-    /// <param name="known">It is not at a revision up to this one.</param>
+    /// <summary>
+    /// Searches the dropped ids of a key for a change, from newer to older revisions, until there is a gap.
+    /// </summary>
+    /// <param name="known">The revision up to which the change is already known to be absent.</param>
     internal Recollection Recall(IdQuery query, long known = 0)
     {
         var ((key, id), horizon) = (Encoded(query.Key, query.Id), query.Horizon);
@@ -171,10 +180,13 @@ public sealed class DroppedIds
         return _blocks[^1];
     }
 
+    /// <summary>A buffer of records, with a Bloom filter of the ids in them.</summary>
     /// <param name="OpenedAt">The time of the change that opened it.</param>
     private sealed record Block(ByteWriter Records, IdFilter Ids, long OpenedAt);
 
-    /// <summary>The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.</summary>
+    /// <summary>
+    /// The end of a record. The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.
+    /// </summary>
     /// <param name="SinceTime">The latest time of the changes before them.</param>
     /// <param name="Start">Where the record begins in its block.</param>
     /// <param name="Epoch">The low bits of the clear epoch.</param>
@@ -183,10 +195,11 @@ public sealed class DroppedIds
 }
 
 /// <summary>Asks whether a change is among the dropped ids of its key.</summary>
-/// <param name="Mark">If it was applied, it was recorded with this time or a later one.</param>
-/// <param name="Horizon">It is not among the changes that this covers.</param>
+/// <param name="Mark">The earliest time with which the change can have been recorded.</param>
+/// <param name="Horizon">How far back the key's changes have already been searched.</param>
 internal sealed record IdQuery(Key Key, OperationId Id, uint Fingerprint, UnixTime Mark, IdHorizon Horizon);
 
-/// <param name="Result">Of the change; null if it was not found.</param>
-/// <param name="Horizon">If it was not found, it is not among the changes that this covers.</param>
+/// <summary>The answer to an <see cref="IdQuery"/>.</summary>
+/// <param name="Result">The result of the change; null if it was not found.</param>
+/// <param name="Horizon">How far back the key's changes have now been searched.</param>
 internal sealed record Recollection(WriteResult? Result, IdHorizon Horizon);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What the shell must do for a proposer.</summary>
+/// <summary>An action that a proposer, which does no I/O itself, asks its caller to carry out.</summary>
 public abstract record Effect
 {
     private Effect()
@@ -24,7 +24,8 @@ public abstract record Effect
     public sealed record Wound(SlotExecution Execution) : Effect;
 
     /// <summary>
-    /// Operations wait for the lock of this execution: reads its slot, and releases it if it is decided.
+    /// Reads the commit record of the transaction whose lock blocks this key, and releases the lock if the transaction
+    /// is decided.
     /// </summary>
     /// <param name="MustEnd">
     /// Whether the operations have waited long enough: an execution that is still open is then aborted.

@@ -36,10 +36,12 @@ public sealed record Entry(
     /// </summary>
     public long LogRevision { get; init; }
 
-    /// <summary>While there is one, only its transaction changes the key (rules R89 to R102).</summary>
+    /// <summary>
+    /// The transaction lock on the key, if any. Only its holder may change the key (rules R89 to R102).
+    /// </summary>
     public KeyLock? Lock { get; init; }
 
-    /// <summary>Null if no policy covered the key at its last change (rule R130).</summary>
+    /// <summary>The key's history; null if no policy covered the key at its last change (rule R130).</summary>
     public EntryHistory? History { get; init; }
 
     /// <summary>Whether it keeps revisions before its own.</summary>
@@ -48,24 +50,33 @@ public sealed record Entry(
     public bool IsTombstone => Value is null;
 
     /// <summary>
-    /// A tombstone that holds nothing. A locked one may stand for a committed value (rule R98), and one with a past has
-    /// values in its history.
+    /// Whether this is a tombstone that holds no data. A locked tombstone may stand for a committed value (rule R98),
+    /// and one with a history still holds earlier values.
     /// </summary>
     public bool IsVacant => IsTombstone && Lock is null && !HasPast;
 
-    /// <summary>A deleted key that only a listing of histories has to find (rule R64).</summary>
+    /// <summary>
+    /// Whether the key is deleted and unlocked, but keeps a history. Ordinary listings skip it (rule R64).
+    /// </summary>
     public bool IsOnlyHistory => IsTombstone && Lock is null && HasPast;
 
-    /// <summary>A tombstone that no change has made, but the identity or a lock: it stands for no entry.</summary>
+    /// <summary>
+    /// Whether this is a tombstone that no delete has made: a read or a lock wrote it for a key without an entry.
+    /// </summary>
     public bool IsBlank => IsTombstone && Applied.Count == 0;
 
-    /// <summary>For promises and floors: a locked entry may stand for a committed write (rule R99).</summary>
+    /// <summary>
+    /// The highest revision that a client may have seen. A locked entry may stand for committed writes that it does not
+    /// show yet (rule R99).
+    /// </summary>
     public long HighestRevision => Lock is null ? Revision : Revision + Lock.Span;
 
     /// <summary>The revision as clients see it: null if the key has no value.</summary>
     public long? RevisionOfValue => IsTombstone ? null : Revision;
 
-    /// <summary>About its size: its value, its last changes with the values they returned, its history.</summary>
+    /// <summary>
+    /// The approximate size of the entry: its value, the results of its last changes, and its history.
+    /// </summary>
     public int Bytes => (Value?.Bytes.Length ?? 0) + Applied.Bytes + (History?.Past.Bytes ?? 0);
 
     /// <summary>Whether the key has expired, rather than being deleted by a client.</summary>
@@ -77,7 +88,7 @@ public sealed record Entry(
     public static Entry Unwritten(long epoch, long baseRevision) =>
         new(epoch, baseRevision, null, 0, baseRevision, []);
 
-    /// <summary>It is a starting state: no accept has written it, so there is nothing that could be proven.</summary>
+    /// <summary>Whether this is the starting state from <see cref="Unwritten"/>, which no accept has written.</summary>
     public bool IsUnwritten => IsTombstone && Revision == Since && Applied.Count == 0;
 
     /// <summary>
@@ -91,10 +102,13 @@ public sealed record Entry(
     public bool IsOverdue(long unixMilliseconds) =>
         !IsTombstone && ExpiresAt != 0 && ExpiresAt <= unixMilliseconds;
 
-    /// <summary>How far back its ids reach.</summary>
+    /// <summary>The revision and the time back to which the entry has the id of every change.</summary>
     internal IdHorizon Horizon => new(Since, new(SinceTime));
 
-    /// <summary>For a transaction, which needs only the policy: a thousand histories could take a gigabyte.</summary>
+    /// <summary>
+    /// Returns the entry without its earlier revisions. A transaction needs only the policy, and the histories of a
+    /// thousand keys could take a gigabyte.
+    /// </summary>
     public Entry WithoutPast() => HasPast ? this with { History = History! with { Past = PastRevisions.None } } : this;
 
     public AppliedChange? Find(OperationId id) => Applied.Find(id);

@@ -6,7 +6,9 @@ namespace OrleansKv.Consensus;
 /// The recent past of a key, which its entry carries (rule R130): an unbroken tail of its changes.
 /// <see cref="HistoryRules"/> says how it grows and shrinks.
 /// </summary>
-/// <param name="Current">The last change. Its revision is that of the entry, unless a tombstone was lifted.</param>
+/// <param name="Current">
+/// The last change. Its revision is that of the entry, unless a restore has raised the revision of a tombstone.
+/// </param>
 public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
 {
     private static readonly HistoryRule NoRule = new(0, 0, 0);
@@ -14,13 +16,13 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
     /// <summary>The change before the oldest one that is kept; revision 0: none is known.</summary>
     public RevisionStamp Dropped { get; init; }
 
-    /// <summary>Why that one is not kept.</summary>
+    /// <summary>Why the revision in <see cref="Dropped"/> is not kept.</summary>
     public HistoryCut Cut { get; init; }
 
     /// <summary>The newest policy that a change of the key has brought (rule R131).</summary>
     internal HistoryRule Rule { get; init; } = NoRule;
 
-    /// <summary>When the oldest revision was replaced, in Unix milliseconds. Only if there is one.</summary>
+    /// <summary>When the oldest revision was replaced, in Unix milliseconds. The past must not be empty.</summary>
     internal long OldestReplacedAt
     {
         get
@@ -49,7 +51,9 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
         return to.WrittenMemory;
     }
 
-    /// <summary>A restore gives the last change a new revision, and keeps its time (rule R138).</summary>
+    /// <summary>
+    /// Returns the history as restored: its last change gets a new revision, and keeps its time (rule R138).
+    /// </summary>
     public EntryHistory RestoredAt(long revision) => this with { Current = Current with { Revision = revision } };
 
     internal EntryHistory WithoutOldest(HistoryCut why) =>

@@ -5,7 +5,10 @@ namespace OrleansKv.Consensus;
 /// </summary>
 internal static class HistoryRules
 {
-    /// <summary>A stale node must not trim by a policy that the entry has seen replaced (rule R131).</summary>
+    /// <summary>
+    /// The newer of the offered policy and the entry's own, so that a stale node does not trim by a policy that was
+    /// replaced (rule R131).
+    /// </summary>
     public static HistoryRule? RuleOf(Entry entry, HistoryRule? offered) =>
         entry.History?.Rule is { } met && !(offered?.Version >= met.Version) ? met : offered;
 
@@ -39,7 +42,10 @@ internal static class HistoryRules
             ? saved with { Rule = rule }
             : null;
 
-    /// <summary>A restored key existed before, so its history must not say that the restore created it.</summary>
+    /// <summary>
+    /// Marks the history of a restored key as incomplete. The key existed before, so its history must not say that the
+    /// restore created it.
+    /// </summary>
     public static Entry WithUnknownPast(Entry restored) => restored.History is { Cut: HistoryCut.None } history
         ? restored with { History = history with { Cut = HistoryCut.NoPolicy } }
         : restored;
@@ -91,7 +97,7 @@ internal static class HistoryRules
 
     private static EntryHistory? Of(Entry entry) => entry.History ?? OfIds(entry);
 
-    /// <summary>An entry without a history still has its last change, and its ids name the one before.</summary>
+    /// <summary>Derives a minimal history for an entry that keeps none, from the ids of its last two changes.</summary>
     private static EntryHistory? OfIds(Entry entry) => entry.IsBlank ? null : entry.Applied.ToList() switch
     {
         [.., var before, var last] => Uncovered(RevisionStamp.Of(last), RevisionStamp.Of(before)),
@@ -103,7 +109,10 @@ internal static class HistoryRules
     private static EntryHistory Uncovered(RevisionStamp current, RevisionStamp dropped) =>
         new(current, PastRevisions.None) { Dropped = dropped, Cut = HistoryCut.NoPolicy };
 
-    /// <summary>A revision ages from when it was replaced: the value of last year may be needed today.</summary>
+    /// <summary>
+    /// Computes when the oldest revision expires. Its age counts from when it was replaced, because a value that was
+    /// written last year may have been current until today.
+    /// </summary>
     /// <returns>When the oldest revision is overdue; null: never.</returns>
     private static long? OverdueAt(EntryHistory history, HistoryRule rule, bool isDeleted) =>
         history.Past.Count == 0 ? null

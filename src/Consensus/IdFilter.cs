@@ -9,7 +9,9 @@ internal sealed class IdFilter
     private const int Words = 2048;
     private const int BitsOfId = 6;
 
-    /// <summary>Null while it is empty: the ids of nodes are never looked up in it.</summary>
+    /// <summary>
+    /// The bits of the filter; null until a client's id is added. Ids that nodes assign are left out.
+    /// </summary>
     private ulong[]? _words;
 
     public void Add(OperationId id)
@@ -21,7 +23,9 @@ internal sealed class IdFilter
 
     public void Clear() => _words.AsSpan().Clear();
 
-    /// <summary>The id of a client is a hash already.</summary>
+    /// <summary>
+    /// The bits that an id sets in its word. They are taken from the id itself, which is already a hash.
+    /// </summary>
     private static ulong BitsOf(OperationId id)
     {
         var bits = 0UL;

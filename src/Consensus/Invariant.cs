@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// What safety rests on is checked where state changes, in every build: a bug must throw before its result reaches a
+/// Checks the protocol's invariants where state changes, in every build: a bug must throw before its result reaches a
 /// disk or a peer.
 /// </summary>
 internal static class Invariant

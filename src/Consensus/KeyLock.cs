@@ -11,21 +11,30 @@ public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
     /// <summary>The most revisions that its release may add: 1 to <see cref="Limits.BatchChanges"/> (R113).</summary>
     public int Span { get; init; } = 1;
 
-    /// <summary>A total order, so that of two transactions that wait for each other one gives way.</summary>
+    /// <summary>
+    /// The lock's priority, oldest first. The order is total, so that of two transactions that wait for each other one
+    /// gives way.
+    /// </summary>
     public (long, byte, int, long) Rank => (ArrivedAt, Execution.Node.Number, Execution.Slot, Execution.Revision);
 
     public bool IsOlderThan(KeyLock other) => Rank.CompareTo(other.Rank) < 0;
 }
 
 /// <summary>
-/// One execution of a transaction: a slot of its node, at the revision at which the execution is open.
+/// Identifies one execution of a transaction by its slot, the system key that will hold its commit record. The
+/// execution is undecided while the slot has this revision.
 /// </summary>
 public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
 {
-    /// <summary>The slots of one node, and so the executions that it has open at a time.</summary>
+    /// <summary>
+    /// The number of commit-record keys of a node, and so the most executions that it runs at a time.
+    /// </summary>
     public const int Slots = 64;
 
-    /// <summary>Within a range of system keys that exists, so that it hides no legacy key.</summary>
+    /// <summary>
+    /// The prefix of the keys that hold commit records. It lies within a range that was already reserved, so it hides
+    /// no key that a client stored under an older release.
+    /// </summary>
     public const string SlotPrefix = "_/membership/.txn/";
 
     public Key SlotKey => Key.TryCreateAny(
@@ -33,7 +42,8 @@ public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision
         ? key
         : throw new InvalidOperationException("The name of a slot is a key.");
 
-    /// <returns>The slot, at revision 0; null if the key is none.</returns>
+    /// <summary>Parses the name of a key that holds commit records.</summary>
+    /// <returns>The slot, at revision 0; null for any other key.</returns>
     public static SlotExecution? OfSlot(Key key) =>
         key.Text.StartsWith(SlotPrefix, StringComparison.Ordinal)
         && key.Text[SlotPrefix.Length..].Split('/') is [var name, var number]

@@ -1,6 +1,9 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>What a proposer does about the lock for which its operations wait (rule R95).</summary>
+/// <summary>
+/// Tracks the transaction lock for which a proposer's operations wait. Polls the holder's commit record, and asks the
+/// holder to abort if an older transaction waits (wound-wait, rule R95).
+/// </summary>
 internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
 {
     private KeyLock? _awaited;

@@ -10,7 +10,7 @@ public readonly record struct NodeSet(uint Bits)
 
     public static NodeSet Of(NodeId node) => new(1u << node.Number);
 
-    /// <summary>A, B and so on, as many as given.</summary>
+    /// <summary>The set of the first nodes by name: A, B and so on.</summary>
     public static NodeSet First(int count) => new(((1u << count) - 1) << 1);
 
     public bool IsEmpty => Bits == 0;

@@ -27,6 +27,7 @@ public sealed class ParkedTerms
     /// <summary>How many terms fit into so many bytes.</summary>
     public static int Within(long bytes) => (int)Math.Min(bytes / 30, 100_000_000);
 
+    /// <summary>Keeps the term of an evicted proposer, for the next proposer of its key.</summary>
     /// <param name="term">
     /// From <see cref="Proposer.Park"/>: a ballot of this process, and the configuration epoch of its term. None is
     /// ignored.

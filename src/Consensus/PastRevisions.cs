@@ -15,7 +15,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     private const byte OtherType = 1;
     private const byte FirstUsualType = 2;
 
-    /// <summary>The first byte, three numbers and two lengths.</summary>
+    /// <summary>The most bytes that precede the value of a revision: its kind, three numbers and two lengths.</summary>
     private const int LongestHead = 40;
 
     private static readonly string[] UsualTypes = [Value.Json, Value.PlainText, Value.Binary];
@@ -36,7 +36,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     /// <summary>The size of the encoded revisions.</summary>
     public int Bytes { get; }
 
-    /// <summary>Only if there is one.</summary>
+    /// <summary>The number and the time of the oldest revision. The list must not be empty.</summary>
     public RevisionStamp Oldest
     {
         get
@@ -48,6 +48,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 
     private ReadOnlySpan<byte> Encoded => _buffer.Bytes.AsSpan(_start, Bytes);
 
+    /// <summary>Returns the list with one more revision at its end.</summary>
     /// <param name="newest">Newer than all others.</param>
     public PastRevisions Add(PastRevision newest)
     {
@@ -62,7 +63,10 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
         return new(new(larger, bytes), 0, bytes, Count + 1);
     }
 
-    /// <summary>A buffer that is mostly unused is left behind: the caches count only <see cref="Bytes"/>.</summary>
+    /// <summary>
+    /// Returns the list without its oldest revision. If most of the buffer is then unused, the rest is copied to a
+    /// smaller one, because the caches count only <see cref="Bytes"/>.
+    /// </summary>
     public PastRevisions WithoutOldest()
     {
         var from = new ByteReader(Encoded);
@@ -98,7 +102,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
         return (before, wanted);
     }
 
-    /// <summary>Oldest first. No value is decoded.</summary>
+    /// <summary>The number and the time of each revision, oldest first. No value is decoded.</summary>
     public List<RevisionStamp> Stamps()
     {
         var stamps = new List<RevisionStamp>(Count);
@@ -108,7 +112,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 
     public void Write(ByteWriter to) => to.Bytes(Encoded);
 
-    /// <summary>Checks each revision, and decodes none.</summary>
+    /// <summary>Reads and validates a list of revisions, which stays encoded.</summary>
     /// <param name="below">The revision that follows them.</param>
     /// <exception cref="CodecException">They are not in the format, or not in order.</exception>
     public static PastRevisions Read(ref ByteReader from, long below)
@@ -166,7 +170,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
         return stamp;
     }
 
-    /// <summary>Bytes that are only appended to, so that no list sees its own change.</summary>
+    /// <summary>An append-only buffer. Several lists can share it, because written bytes never change.</summary>
     private sealed class Buffer(byte[] bytes, int used)
     {
         private int _used = used;

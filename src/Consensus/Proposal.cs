@@ -6,26 +6,29 @@ namespace OrleansKv.Consensus;
 /// </param>
 public class Proposal(Change? change, long deadline)
 {
-    /// <summary>The lowest revision before the last accept.</summary>
+    /// <summary>
+    /// The value of <see cref="LowestRevision"/> before the last accept, in case all replicas refuse that.
+    /// </summary>
     private long _before = long.MaxValue;
 
     public Change? Change { get; } = change;
 
     public LockStep? Step { get; init; }
 
-    /// <summary>The lock that it was last found to wait for.</summary>
+    /// <summary>The transaction lock that last blocked this operation; null if none has.</summary>
     internal KeyLock? WaitsFor { get; set; }
 
     public long Deadline { get; } = deadline;
 
     /// <summary>
-    /// The lowest revision with which it was ever proposed (rule R16); MaxValue: it was never sent in an accept.
+    /// The lowest revision with which the operation was ever proposed (rule R16); MaxValue: it was never sent in an
+    /// accept.
     /// </summary>
     public long LowestRevision { get; private set; } = long.MaxValue;
 
     public bool WasSent => LowestRevision != long.MaxValue;
 
-    /// <summary>Whether it has its result and has left the queue.</summary>
+    /// <summary>Whether the operation has its result and has left the queue.</summary>
     public bool IsDone { get; private set; }
 
     internal void Sent(long revision)
@@ -34,7 +37,7 @@ public class Proposal(Change? change, long deadline)
         LowestRevision = Math.Min(LowestRevision, revision);
     }
 
-    /// <summary>No replica has stored the last accept, and none will.</summary>
+    /// <summary>Undoes the last <see cref="Sent"/>: no replica has stored that accept, and none will.</summary>
     internal void Refused() => LowestRevision = _before;
 
     internal void Done() => IsDone = true;

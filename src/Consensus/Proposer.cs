@@ -1,11 +1,11 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The proposer of one key (rules R6 to R14). Its inputs are operations, replies and the time; its outputs are
-/// effects for the shell. At most one accept is in flight; the operations that wait share the next one.
+/// The proposer of one key (rules R6 to R14). Its inputs are operations, replies and the time; its outputs are effects
+/// for its caller to carry out. At most one accept is in flight; the operations that wait share the next one.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: the shell calls it under a lock and carries out the effects outside the lock.
+/// Not thread-safe: the caller holds a lock for each call, and carries out the effects outside the lock.
 /// </remarks>
 /// <param name="remembered">
 /// The number of ids an entry keeps; tests use a smaller one to exhaust the window sooner.
@@ -25,11 +25,17 @@ public sealed class Proposer(
     /// <summary>Null until an operation has waited for a lock.</summary>
     private LockWait? _lockWait;
 
-    /// <summary>The steps of transactions in the queue.</summary>
+    /// <summary>The number of locks, releases and trims in the queue.</summary>
     private int _steps;
     private Tally _tally = new(terms.Quorum);
+
+    /// <summary>How many replicas have answered that they did not store this round's request.</summary>
     private int _refusals;
+
+    /// <summary>Whether a replica has refused this round because of a clear.</summary>
     private bool _isCleared;
+
+    /// <summary>The last lost accept, while it may still turn out that no replica stored it.</summary>
     private RefusedAccept? _refused;
 
     /// <summary>Whether the batch starts from a key without an entry.</summary>
@@ -47,7 +53,7 @@ public sealed class Proposer(
     private long _configuration;
 
     /// <summary>
-    /// Some replica promised a higher ballot, so it will accept nothing more under the held term (rule R11).
+    /// Whether some replica promised a higher ballot, so it will accept nothing more under the held term (rule R11).
     /// </summary>
     private bool _isContested;
 
@@ -63,11 +69,14 @@ public sealed class Proposer(
     /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
     private List<ChosenQuery>? _queries;
 
-    /// <summary>The claim with which it began, if any. It still gets replies after its term has ended.</summary>
+    /// <summary>
+    /// The claim that let this proposer skip its prepare, if any. It still gets replies after its term has ended.
+    /// </summary>
     private ShareClaim? _claim;
 
     /// <summary>
-    /// The held term is claimed and unused: it stands for a prepare that has found the adopted entry.
+    /// Whether the held term comes from a claim and has sent no accept yet. The proposer then acts as if a prepare had
+    /// just found the adopted entry.
     /// </summary>
     private bool _isPrepared;
 
@@ -110,10 +119,10 @@ public sealed class Proposer(
     /// <summary>The claim of the held term; null if that is not claimed.</summary>
     private ShareClaim? Claim => _claim?.Term == _ballot.Term ? _claim : null;
 
-    /// <summary>The effect that the shell carries out next; null if there is none.</summary>
+    /// <summary>Takes the next effect to carry out; null if there is none.</summary>
     public Effect? TakeEffect() => _effects.TryDequeue(out var effect) ? effect : null;
 
-    /// <summary>All effects, in the order in which the shell carries them out.</summary>
+    /// <summary>Takes all effects, in the order in which they must be carried out.</summary>
     public IReadOnlyList<Effect> TakeEffects()
     {
         var effects = _effects.ToArray();
@@ -121,6 +130,7 @@ public sealed class Proposer(
         return effects;
     }
 
+    /// <summary>Queues an operation, and starts a round if the proposer is idle.</summary>
     public void Submit(Proposal proposal, long now)
     {
         if (proposal.Step is not null) _steps++;
@@ -230,13 +240,17 @@ public sealed class Proposer(
         return true;
     }
 
-    /// <summary>A replica has promised this ballot: above the held term, the next round is a prepare (R11).</summary>
+    /// <summary>
+    /// Notes a ballot that a replica has promised. If it is above the held term, the next round is a prepare (rule
+    /// R11).
+    /// </summary>
     public void Observe(Ballot promised)
     {
         terms.Observe(promised);
         _isContested |= promised > _ballot;
     }
 
+    /// <summary>Counts a replica's reply, and moves on if that wins or loses the round.</summary>
     public void Receive(NodeId from, long round, Reply reply, long now)
     {
         Learn(reply); // also from a reply that comes after its round was decided
@@ -256,8 +270,9 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// If all replicas refuse the accept that begins a key, or were not sent it, it was never stored: its changes can
-    /// be proposed again. Otherwise their outcome may be unknown: the floors hide what became of a key (rule R16).
+    /// Whether to wait for the remaining answers to a lost accept that would have created the key. If all replicas
+    /// refuse it, its changes were never stored and can be proposed again. Otherwise their outcome may be unknown,
+    /// because an absent key looks the same as one that was written and erased (rule R16).
     /// </summary>
     private bool AwaitsLastRefusal()
     {
@@ -266,10 +281,11 @@ public sealed class Proposer(
         return !_tally.IsComplete;
     }
 
-    /// <summary>The replica has not stored the accept, and will not.</summary>
+    /// <summary>Whether a reply says that the replica has not stored the accept, and will not.</summary>
     internal static bool IsRefusal(Reply reply) =>
         reply is Reply.Rejected or Reply.StaleEpoch or Reply.Unreachable { WasSent: false };
 
+    /// <summary>Handles deadlines, round timeouts and back-offs. Due at <see cref="WakeAt"/>.</summary>
     public void Tick(long now)
     {
         if (now >= _earliestDeadline) DropOverdue(now);
@@ -332,7 +348,10 @@ public sealed class Proposer(
         Start(Phase.Preparing, new Request.Prepare(key, epoch, _ballot), now);
     }
 
-    /// <summary>Under a held term: an accept if something is altered (rule R7), otherwise a confirm (R10).</summary>
+    /// <summary>
+    /// Proposes the next batch under the held term: by an accept if it alters the entry (rule R7), and otherwise by a
+    /// confirm, which writes nothing (rule R10).
+    /// </summary>
     private void Propose(Entry start, long now)
     {
         _batch = NextBatch(start, now);
@@ -379,6 +398,9 @@ public sealed class Proposer(
         _effects.Enqueue(new Effect.Broadcast(_round, request, _tally.Quorum));
     }
 
+    /// <summary>
+    /// Continues after a majority has agreed: with an accept after a prepare, and otherwise with the results.
+    /// </summary>
     private void Won(long now)
     {
         if (_phase == Phase.Preparing)
@@ -398,8 +420,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// After a prepare always an accept: of the changes, or of the identity. Only that proves the adopted entry
-    /// chosen (rule R8).
+    /// Sends the first accept of a term. Even without changes the adopted entry is written back, because only that
+    /// proves it chosen (rule R8).
     /// </summary>
     private void WriteAfterPrepare(long now)
     {
@@ -416,15 +438,15 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// A replica keeps the ids that an accept drops only within a term, where it knows that they are chosen. So the
-    /// first accept for a busy key is the identity (rule R70).
+    /// Returns the first batch of a term, or an empty one if it would drop ids of a busy key. A replica remembers
+    /// dropped ids only within a term, where it knows that they were chosen (rule R70).
     /// </summary>
     private static Batch KeepingIds(Entry adopted, Batch batch) =>
         batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry) ? Batch.Apply(adopted, []) : batch;
 
     /// <summary>
-    /// After a timeout, a reject or a refused epoch. An unresolved accept ends the term (rule R9); the waiting
-    /// operations are proposed again.
+    /// Backs off after a timeout, a reject or a refused epoch. An unresolved accept ends the term (rule R9); the
+    /// waiting operations are proposed again.
     /// </summary>
     private void Lost(long now)
     {
@@ -456,7 +478,10 @@ public sealed class Proposer(
         _queries?.Clear();
     }
 
-    /// <summary>A term that is only prepared or claimed has chosen nothing, and a lost accept ends its term.</summary>
+    /// <summary>
+    /// Answers a read with the entry that the held term chose last. There is none before the term's first accept is
+    /// chosen, or after a lost round.
+    /// </summary>
     private void Offer(ChosenQuery query)
     {
         // An entry from before a clear or a change of voters may be stale, whatever the reader's majority has promised.
@@ -528,13 +553,13 @@ public sealed class Proposer(
         foreach (var proposal in takers) batch.Add(proposal);
     }
 
-    /// <summary>An execution that is over no longer waits for its lock.</summary>
+    /// <summary>Cancels the waiting lock requests of an execution that has ended.</summary>
     private void Withdraw(SlotExecution execution) => EndTakers(
         (_, wanted) => wanted.Execution == execution, taker => taker.Abandon("Its transaction has ended."));
 
     /// <summary>
-    /// Another proposer has passed the lock on. It may keep doing so without a gap, so those who wait here must ask the
-    /// key's present owner (rule R96).
+    /// Sends waiting lock requests back to find the key's present owner, if another proposer has passed the lock on.
+    /// That proposer may keep doing so without a gap, and they would starve here (rule R96).
     /// </summary>
     private void HandBack(KeyLock held) => EndTakers(
         (taker, wanted) => taker.WaitsFor is { } before && before != held && wanted != held,
@@ -543,7 +568,10 @@ public sealed class Proposer(
     private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result) =>
         End(one => one.Step is LockStep.Take take && ends(one, take.Lock), result);
 
-    /// <summary>A busy owner would take the key back every time, before a guest has finished (rule R110).</summary>
+    /// <summary>
+    /// Ends the changes that bypassed the key's owner, so that they are forwarded to it. A busy owner would take the
+    /// key back every time before they finish (rule R110).
+    /// </summary>
     private void YieldToOwner() => End(
         one => one.Change is { BypassesOwner: true },
         one => one.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);

@@ -19,7 +19,7 @@ public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
 
     public bool IsJoint => Old != New;
 
-    /// <summary>No fewer answers can decide a round.</summary>
+    /// <summary>A lower bound for the number of answers that decide a round.</summary>
     public int Fewest => MajorityOf(Math.Max(Old.Names.Count, New.Names.Count));
 
     public bool IsMet(NodeSet yes) => Old.HasMajority(yes) && New.HasMajority(yes);

@@ -40,7 +40,9 @@ public sealed class ReadTally(Quorum quorum)
         if (Verdict != ReadVerdict.Chosen && !CanStillAgree()) Verdict = ReadVerdict.Undecided;
     }
 
-    /// <summary>Takes the offer of the key's grain, which must have got the question after the read began.</summary>
+    /// <summary>
+    /// Adds the entry that the key's proposer chose last. The proposer must have been asked after the read began.
+    /// </summary>
     public void Add(ChosenEntry offered)
     {
         _offered = offered.Entry is null ? offered with { Entry = EntryOf(offered.Ballot) } : offered;
@@ -116,6 +118,6 @@ public enum ReadVerdict
     /// <summary>A majority shows the same accepted ballot, or confirms the term of a grain.</summary>
     Chosen,
 
-    /// <summary>No majority can agree: ask the owner of the key, or propose the identity.</summary>
+    /// <summary>No majority can agree: ask the owner of the key, or write the entry back.</summary>
     Undecided,
 }

@@ -11,15 +11,19 @@ public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
     public bool Holds(Ballot accepted, long epoch) => Accepted == accepted && Entry?.Epoch == epoch;
 
     /// <summary>
-    /// Whether it has a value, and nothing was promised since. Then the acceptor's answer to the next accept of the
-    /// same term depends on nothing else in it (rule R67).
+    /// Whether the register has a value, and nothing was promised since it was accepted. The next accept of the same
+    /// term can then be decided without reading the row (rule R67).
     /// </summary>
     public bool IsOverwritable => Promised == Accepted && Entry is { IsTombstone: false };
 
-    /// <summary>Whether it only stands in for an overwritable register. It must never be stored or shown.</summary>
+    /// <summary>
+    /// Whether this is a placeholder from <see cref="StandIn"/>, which must never be stored or shown.
+    /// </summary>
     public bool IsStandIn => ReferenceEquals(Entry?.Value, Unread);
 
-    /// <summary>Stands in for an overwritable register that was accepted under this ballot and clear epoch.</summary>
+    /// <summary>
+    /// Creates a placeholder for an overwritable register with this ballot and clear epoch, to save a disk read.
+    /// </summary>
     public static Register StandIn(Ballot accepted, long epoch) =>
         new(accepted, accepted, new(epoch, 0, Unread, 0, 0, []));
 }

@@ -12,7 +12,9 @@ public readonly record struct ReplicaState(long Epoch, Floor Floor)
         init => _shares = value.Terms.IsEmpty ? null : value;
     }
 
-    /// <summary>Promised for every key (rules R74 and R78); none until the voters have been changed.</summary>
+    /// <summary>
+    /// A ballot that is promised for every key, to end all older terms (rules R74 and R78); none at first.
+    /// </summary>
     public Ballot Seal { get; init; }
 
     public static readonly ReplicaState Initial = new(1, default);

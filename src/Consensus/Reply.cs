@@ -7,6 +7,7 @@ public abstract record Reply
     {
     }
 
+    /// <summary>Grants a prepare, and reports what the replica has accepted for the key.</summary>
     /// <param name="Accepted">None when the register is absent, only promised, or of an older epoch.</param>
     /// <param name="Revision">
     /// The highest revision this replica knows for the key: its entry's or its floor's.
@@ -23,13 +24,14 @@ public abstract record Reply
         public static readonly Confirmed Instance = new();
     }
 
-    /// <summary>A higher ballot is promised.</summary>
+    /// <summary>Refuses a request, usually because the replica has promised a higher ballot.</summary>
     public sealed record Rejected(Ballot Promised) : Reply;
 
     /// <summary>The clear epoch of the request is older than the replica's.</summary>
     /// <param name="Epoch">The clear epoch of the replica.</param>
     public sealed record StaleEpoch(long Epoch) : Reply;
 
+    /// <summary>Reports what the replica has accepted for a key, without promising anything.</summary>
     /// <param name="Accepted">None when absent, only promised, or of an older epoch.</param>
     /// <param name="Entry">Null when there is none, or when the reader already has it.</param>
     public sealed record ReadAnswer(Ballot Accepted, Entry? Entry) : Reply
@@ -43,10 +45,10 @@ public abstract record Reply
     /// <summary>No reply will arrive.</summary>
     public sealed record Unreachable(string Reason) : Reply
     {
-        /// <summary>False: the request definitely did not reach the acceptor. It is not encoded.</summary>
+        /// <summary>Whether the request may have reached the acceptor. Not sent between nodes.</summary>
         public bool WasSent { get; init; } = true;
 
-        /// <summary>The replica of this process refused a value for lack of room. It is not encoded.</summary>
+        /// <summary>Whether this node's replica refused a value for lack of space. Not sent between nodes.</summary>
         public bool IsDiskFull { get; init; }
     }
 }

@@ -12,18 +12,22 @@ public abstract record Request(long Epoch)
     /// <summary>A request about one register.</summary>
     public abstract record OfKey(Key Key, long Epoch) : Request(Epoch);
 
+    /// <summary>The first phase of Paxos: asks a replica to reject all lower ballots for the key.</summary>
     /// <param name="Ballot">The prepare ballot of a new term: its seq is 0.</param>
     public sealed record Prepare(Key Key, long Epoch, Ballot Ballot) : OfKey(Key, Epoch);
 
+    /// <summary>The second phase of Paxos: asks a replica to store an entry under a ballot.</summary>
     public sealed record Accept(Key Key, long Epoch, Ballot Ballot, Entry Entry) : OfKey(Key, Epoch)
     {
         /// <summary>
-        /// The accepted ballot of the entry that it builds on, if that is of another term (rule R67).
+        /// The accepted ballot of the entry that this accept builds on, if that is of another term (rule R67).
         /// </summary>
         /// <remarks>Replicas then need not read the row, and the owner need not park every claim.</remarks>
         public Ballot Replaces { get; init; }
 
-        /// <summary>No caller waits for it, so it may wait a moment to share a commit (rule R128).</summary>
+        /// <summary>
+        /// Whether the replica may delay the accept briefly to share a disk sync: no caller waits (rule R128).
+        /// </summary>
         /// <remarks>If the proposer held it back instead, it would arrive just after that commit has begun.</remarks>
         public bool CanWait { get; init; }
 
@@ -33,12 +37,13 @@ public abstract record Request(long Epoch)
     /// <summary>Asks whether the term is still promised (rule R10).</summary>
     public sealed record Confirm(Key Key, long Epoch, Ballot Term) : OfKey(Key, Epoch);
 
+    /// <summary>Asks what the replica has accepted for the key.</summary>
     /// <param name="Known">
     /// The ballot of an entry of this clear epoch that the reader already has: the answer then omits the entry.
     /// </param>
     public sealed record Read(Key Key, long Epoch, Ballot Known) : OfKey(Key, Epoch)
     {
-        /// <summary>The answer is to name the promise as well (rule R123).</summary>
+        /// <summary>Whether the answer must also name the promised ballot (rule R123).</summary>
         public bool WithPromise { get; init; }
     }
 
@@ -58,7 +63,7 @@ public abstract record Request(long Epoch)
     /// </summary>
     public sealed record RaiseFloor(long Revision) : Request(0);
 
-    /// <summary>Prepares a term for the keys in the share of a node (rule R56).</summary>
+    /// <summary>Prepares one term for all the keys that hash to a node, its share (rule R56).</summary>
     /// <param name="Ballot">The node of the ballot is the owner of the share; its seq is 0.</param>
     /// <param name="Voters">The nodes that share the keys.</param>
     public sealed record PrepareShare(long Epoch, Ballot Ballot, NodeSet Voters) : Request(Epoch)

@@ -13,7 +13,9 @@ internal sealed class RetryLog
     /// <summary>The most notes, which take 24 MB of each node's memory.</summary>
     public const int Capacity = 1_500_000;
 
-    /// <summary>The most notes with which a batch is still noted: the rest is reserved for single requests.</summary>
+    /// <summary>
+    /// The number of notes from which retries of batches are refused. The rest is reserved for single requests.
+    /// </summary>
     public const int BulkCapacity = 1_200_000;
 
     /// <summary>Seconds that a merged run may span. Its oldest notes are kept that much longer.</summary>
@@ -36,7 +38,7 @@ internal sealed class RetryLog
     /// <summary>The latest date of a first attempt among the notes; 0 without notes. Reads them all.</summary>
     public long LatestDate => _runs.Select(run => run.Times.Max()).DefaultIfEmpty().Max();
 
-    /// <summary>The number of notes that take room.</summary>
+    /// <summary>The number of notes that count against the capacity.</summary>
     /// <param name="earliest">The time of the store is at least this (rule R46).</param>
     public int CountAt(long earliest) => _runs.Sum(run => run.HasExpired(earliest) ? 0 : run.Names.Length);
 
@@ -47,6 +49,7 @@ internal sealed class RetryLog
     public bool Lacks(Change change) =>
         change.IsRetry && change.Condition.Kind != ConditionKind.Revision && FirstSentAfter(change).IsNone;
 
+    /// <summary>Looks up whether a retry of the change is in the log.</summary>
     /// <returns>The time after which the first attempt was sent, as a retry said; none if there is no note.</returns>
     public UnixTime FirstSentAfter(Change change)
     {
@@ -58,7 +61,9 @@ internal sealed class RetryLog
         return earliest == long.MaxValue ? UnixTime.None : new(earliest);
     }
 
-    /// <summary>The notes that the log lacks and has room for, as many as one write takes.</summary>
+    /// <summary>
+    /// Creates notes for the retries that the log lacks, as far as they fit into the log and into one write.
+    /// </summary>
     public List<RetryNote> NotesFor(IEnumerable<Change> retries, long earliest, long latest)
     {
         var notes = new List<RetryNote>();
@@ -71,7 +76,7 @@ internal sealed class RetryLog
         return notes;
     }
 
-    /// <summary>The log as of a later page.</summary>
+    /// <summary>Returns the log with the notes of a later page added.</summary>
     /// <param name="page">No segment between this version and that page has notes that still count.</param>
     public RetryLog After(RetryLogPage page, long earliest, long latest)
     {
@@ -99,7 +104,8 @@ internal sealed class RetryLog
         return new(Head, [.. kept]);
     }
 
-    /// <param name="Names">Sorted, and each only once.</param>
+    /// <summary>Notes of about the same age, sorted for binary search.</summary>
+    /// <param name="Names">The hashes that identify the changes, sorted and distinct.</param>
     /// <param name="Times">The <see cref="RetryNote.FirstSentAfter"/> of each name.</param>
     private sealed record Run(ulong[] Names, long[] Times, uint OldestSecond, uint NewestSecond)
     {

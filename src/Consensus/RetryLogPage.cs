@@ -13,7 +13,9 @@ namespace OrleansKv.Consensus;
 /// </remarks>
 internal sealed class RetryLogPage
 {
-    /// <summary>A head with so many notes moves to a segment, because each append rewrites it.</summary>
+    /// <summary>
+    /// The number of notes at which the head is moved to a segment. It is small, because each append rewrites the head.
+    /// </summary>
     public const int HeadNotes = 32;
 
     /// <summary>The most notes in one write: the appends of several nodes fit into one value.</summary>
@@ -24,7 +26,9 @@ internal sealed class RetryLogPage
     private const string Segments = ".retries/";
     private const string Segmented = "application/x-retry-log";
 
-    /// <summary>The key of the head: in an existing range of system keys, so that it hides no legacy key.</summary>
+    /// <summary>
+    /// The key of the log's head. It lies within a range that was already reserved, so it hides no client's key.
+    /// </summary>
     public static readonly Key Key = SystemKey(".repeats");
 
     private static readonly RetryLogPage None =
@@ -42,27 +46,32 @@ internal sealed class RetryLogPage
 
     public LogVersion Version { get; }
 
-    /// <summary>Null if the log was never written.</summary>
+    /// <summary>The stored bytes of the page; null if the log was never written.</summary>
     public Value? Value { get; }
 
     /// <summary>The revision of the head that the segment before this page has copied; 0 if there is none.</summary>
     public long Previous { get; }
 
-    /// <summary>False for the format of feature level 4: one value with all notes, sorted by name.</summary>
+    /// <summary>
+    /// Whether the page has the current format. At feature level 4, one value held all notes, sorted by name.
+    /// </summary>
     public bool IsSegmented => IsOfSegmentedLog(Value);
 
     public int Count => _notes.Length / NoteBytes;
 
-    /// <summary>Holds while the head is still this page.</summary>
+    /// <summary>The condition that the log's head is still this page, for a compare-and-set.</summary>
     public Condition Unchanged => Version.Revision > 0 ? Condition.At(Version.Revision) : Condition.Absent;
 
-    /// <summary>A segment is named after the revision that it copies, so whoever writes it writes the same.</summary>
+    /// <summary>
+    /// The key of the segment that copies this revision of the head. All nodes that write it write the same bytes.
+    /// </summary>
     public static Key SegmentKey(long revision) => SystemKey($"{Segments}{revision:D20}");
 
     public static bool IsSegment(Key key) => key.Text.StartsWith(Folder + Segments, StringComparison.Ordinal);
 
     public static bool IsOfSegmentedLog(Value? value) => value?.ContentType == Segmented;
 
+    /// <summary>Decodes the stored value of the head, or of a segment.</summary>
     /// <param name="revision">The revision at which the head had this value.</param>
     public static RetryLogPage Of(Value? value, long revision)
     {

@@ -9,14 +9,18 @@ internal readonly record struct RetryNote(ulong Name, long FirstSentAfter, uint 
     /// <summary>Milliseconds for which a note is kept: the longest delay that a request may have.</summary>
     public const long Window = 300_000;
 
+    /// <summary>Creates the note of a retry, dated now.</summary>
     /// <param name="latest">The time of the store is at most this (rule R46).</param>
     public static RetryNote Of(Change retry, long latest) =>
         new(NameOf(retry), retry.FirstSentAfter.Milliseconds, SecondOf(latest));
 
-    /// <summary>If two changes share a name, one of them is needlessly treated as a retry.</summary>
+    /// <summary>
+    /// The hash that identifies a change in the log. After a collision, a change is needlessly treated as a retry.
+    /// </summary>
     public static ulong NameOf(Change change) =>
         (change.Id.High * 0x9e3779b97f4a7c15) ^ change.Id.Low ^ ((ulong)change.Fingerprint << 32);
 
+    /// <summary>Whether a note is certainly older than <see cref="Window"/>.</summary>
     /// <param name="earliest">The time of the store is at least this.</param>
     public static bool HasExpired(uint notedAtSecond, long earliest) => (notedAtSecond * 1000L) + Window <= earliest;
 

@@ -1,8 +1,9 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The part of a share term that one proposer holds for its key (rules R57 and R127). The next claim builds on the row
-/// of this node's replica, so this one lasts until that row has everything that was sent under it. Not thread-safe.
+/// One proposer's exclusive right to write its key under a <see cref="ShareTerm"/>, without a prepare (rules R57 and
+/// R127). The next claim builds on the row of this node's replica, so this one lasts until that row has everything that
+/// was sent under it. Not thread-safe.
 /// </summary>
 /// <param name="term">The term of the key; nothing was sent under it.</param>
 public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
@@ -10,7 +11,9 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     /// <summary>The proposer's rounds of the first and the last accept; 0: none was sent.</summary>
     private (long First, long Last) _rounds;
 
-    /// <summary>This node's replica has stored the last accept, or will refuse every claim of the key.</summary>
+    /// <summary>
+    /// Whether this node's replica has stored the last accept, or will refuse every claim of the key.
+    /// </summary>
     private bool _isSettled = true;
     private bool _isGivenUp;
 
@@ -20,7 +23,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
 
     internal long ConfigurationEpoch => share.ConfigurationEpoch;
 
-    /// <summary>What the promises of a majority would have shown, by the row of this node's replica alone.</summary>
+    /// <summary>Derives from this node's row alone what a prepare at a majority would have returned.</summary>
     /// <param name="row">It must have been read after the key was claimed.</param>
     /// <param name="state">It must have been read after the row.</param>
     /// <returns>Null if the key needs a prepare.</returns>
@@ -38,6 +41,9 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     /// <summary>Lets the next claim of the key continue this term, whose last accept is chosen.</summary>
     internal void Park(Ballot last) => share.Parked.Add((last, ConfigurationEpoch));
 
+    /// <summary>
+    /// Continues the term of an earlier claim of the key, if the row is at the ballot that it parked.
+    /// </summary>
     /// <returns>Whether the row is of a parked claim, whose term this one now has.</returns>
     internal bool TryResume(Reply.Promise own)
     {
@@ -47,7 +53,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
         return true;
     }
 
-    /// <summary>Nothing more will be sent under it.</summary>
+    /// <summary>Gives up the claim: nothing more will be sent under it.</summary>
     public void GiveUp()
     {
         if (_isGivenUp) return;
@@ -64,7 +70,9 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
         (_rounds, _isSettled) = ((_rounds.First == 0 ? round : _rounds.First, round), false);
     }
 
-    /// <summary>Takes any reply of its proposer, also one that comes after the claim was given up.</summary>
+    /// <summary>
+    /// Learns from a reply to the proposer whether the claim may end. Also called after <see cref="GiveUp"/>.
+    /// </summary>
     internal void Answered(NodeId from, long round, Reply reply)
     {
         var isOutranked = reply is Reply.Rejected rejected && rejected.Promised.Outranks(term);

@@ -12,6 +12,7 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     private readonly NodeId[] _nodes;
 
+    /// <summary>Creates the promises for one division of the keys among the voters.</summary>
     /// <param name="terms">The terms promised, one for a node at most.</param>
     /// <param name="whole">See <see cref="Whole"/>.</param>
     public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms, NodeSet whole)
@@ -31,8 +32,11 @@ public sealed class SharePromises : IEquatable<SharePromises>
 
     public Ballot Highest => Terms.DefaultIfEmpty().Max();
 
-    /// <summary>The share term that is promised for the key. No vital key has one (rule R56).</summary>
-    /// <param name="hasValue">At this replica.</param>
+    /// <summary>
+    /// The term that is promised to the key's owner, if it covers the key. The cluster's own keys, such as the
+    /// membership table, are never covered (rule R56).
+    /// </summary>
+    /// <param name="hasValue">Whether the key has a value at this replica.</param>
     public Ballot Of(Key key, bool hasValue) =>
         Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner
         || (hasValue && !Whole.Contains(owner))
@@ -49,8 +53,8 @@ public sealed class SharePromises : IEquatable<SharePromises>
     }
 
     /// <summary>
-    /// With one more promise, which replaces the last one to that node and covers no fewer keys. The voters are the
-    /// same for all terms.
+    /// Returns these promises with one more, which replaces the last one to that node and covers no fewer keys. The
+    /// voters are the same for all terms.
     /// </summary>
     public SharePromises With(Request.PrepareShare next) => new(
         next.Voters, Terms.RemoveAll(old => old.Node == next.Ballot.Node).Add(next.Ballot),

@@ -1,16 +1,19 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// A term that this process has prepared for the keys of its share (rules R56 to R58). The proposer of such a
-/// key claims a part of it, and needs no prepare of its own. Thread-safe.
+/// A term that this process has prepared for all the keys that hash to it (its share), as a Multi-Paxos leader does
+/// (rules R56 to R58). The proposer of such a key claims a part of it, and needs no prepare of its own. Thread-safe.
 /// </summary>
-/// <param name="request">A majority has promised it, this node among it. In another clear epoch it is void.</param>
+/// <param name="request">
+/// The prepare, which a majority has promised, this node among it. In another clear epoch it is void.
+/// </param>
 /// <param name="configuration">The configuration epoch: in another one it is void (rule R45).</param>
 /// <param name="revision">The highest revision floor of the other replicas of the majority.</param>
 public sealed class ShareTerm(Request.PrepareShare request, long configuration, long revision)
 {
     /// <summary>
-    /// Claims that are given up and have not ended. If there are so many, this replica will not store most of them.
+    /// The most abandoned claims whose last accept this node's replica has not stored. With so many, it never will
+    /// store most of them, and a new term is needed.
     /// </summary>
     private const int MaxUnsettled = 100_000;
 
@@ -19,7 +22,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
 
     private readonly NodeId[] _voters = request.Voters.ToArray();
 
-    /// <summary>It is the lock of the two numbers too.</summary>
+    /// <summary>The keys that are claimed. Also the lock for <c>_claims</c> and <c>_unsettled</c>.</summary>
     private readonly HashSet<Key> _claimed = [];
     private long _claims;
     private int _unsettled;
@@ -28,7 +31,8 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     public Request.PrepareShare Request => request;
 
     /// <summary>
-    /// The first accept of a claim was refused, and the replicas have not been asked since whether they keep the term.
+    /// Whether the term may have been superseded: the first accept of a claim was refused, and the replicas have not
+    /// been asked since whether they keep the term.
     /// </summary>
     /// <remarks>A refusal may concern only one key, and a new term would cost every busy key a prepare.</remarks>
     public bool IsDoubted
@@ -54,7 +58,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     /// <summary>The node that can claim the key under a term like this one; null if none can.</summary>
     public NodeId? OwnerOf(Key key) => key.IsVital ? null : Rendezvous.Owner(key.Text, _voters);
 
-    /// <summary>Whether keys may still be claimed under it.</summary>
+    /// <summary>Whether keys may still be claimed under this term.</summary>
     public bool IsValid(ITermSource terms)
     {
         if (request.Epoch != terms.Epoch || configuration != terms.ConfigurationEpoch) return false;

@@ -12,10 +12,10 @@ public sealed class Tally(Quorum quorum)
 
     public int Answers => (_yes | _no).Count;
 
-    /// <summary>Every voter has answered: in a joint configuration, those of both sets.</summary>
+    /// <summary>Whether every voter has answered: in a joint configuration, those of both sets.</summary>
     public bool IsComplete => (_yes | _no) == Quorum.Members;
 
-    /// <summary>A quorum is no longer possible.</summary>
+    /// <summary>Whether so many voters have refused that a quorum is no longer possible.</summary>
     public bool IsLost => !Quorum.IsMet(Quorum.Members - _no);
 
     /// <summary>Forgets all answers, for the next round.</summary>
@@ -26,6 +26,7 @@ public sealed class Tally(Quorum quorum)
         _no = default;
     }
 
+    /// <summary>Counts the vote of a node.</summary>
     /// <returns>False if the node is no voter, or was already counted.</returns>
     public bool Add(NodeId from, bool yes)
     {

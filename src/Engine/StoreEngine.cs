@@ -68,7 +68,8 @@ public sealed class StoreEngine(
     {
         if (RefusalOf(caller, key, change) is { } refusal) return new(refusal);
         if (change.Id == default) change = change with { Id = ids.Next() };
-        if (caller.Rules.HasNodeLimits && change.Operation.Grows) change = change with { MaxLength = Options.MaxValueBytes };
+        if (caller.Rules.HasNodeLimits && change.Operation.Grows)
+            change = change with { MaxLength = Options.MaxValueBytes };
         return caller.Rules.HidesOverdue && change is { Kind: ChangeKind.Write, Condition.Kind: ConditionKind.Exists }
             ? ExpireAndApplyAsync(caller, key, change, cancellation)
             : ApplyAsync(caller, key, change, cancellation);

@@ -82,8 +82,10 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return Take((int)length);
     }
 
-    /// <summary>The two most common media types are not allocated again.</summary>
-    /// <param name="limit">Above that of a value only where the record of a transaction may stand.</param>
+    /// <summary>Reads a value with its media type. The two most common types need no new string.</summary>
+    /// <param name="limit">
+    /// The most bytes of a binary value. Only the commit record of a transaction may exceed the default.
+    /// </param>
     public Value Value(int limit = Limits.ValueBytes)
     {
         var start = this;
@@ -102,7 +104,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         Bytes(Limits.ValueBytes);
     }
 
-    /// <summary>What <see cref="ByteWriter.Reason"/> has written.</summary>
+    /// <summary>Reads a message that <see cref="ByteWriter.Reason"/> has written.</summary>
     public string Reason() => Text(3 * ByteWriter.ReasonChars); // bytes of UTF-8
 
     public string Text(int limit) => TextOf(Bytes(limit));

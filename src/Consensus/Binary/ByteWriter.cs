@@ -11,7 +11,7 @@ public sealed class ByteWriter(int capacity = 256)
 {
     public const int GuidBytes = 16;
 
-    /// <summary>Longest reason, in characters.</summary>
+    /// <summary>The most characters of an error message that <see cref="Reason"/> writes.</summary>
     internal const int ReasonChars = 256;
 
     private byte[] _bytes = new byte[capacity];
@@ -62,7 +62,8 @@ public sealed class ByteWriter(int capacity = 256)
     }
 
     /// <summary>
-    /// Zigzag encoding, so that small numbers of either sign are short: 0, -1, 1, -2 become 0, 1, 2, 3.
+    /// Writes a signed number in zigzag encoding, so that small numbers of either sign are short: 0, -1, 1, -2 become
+    /// 0, 1, 2, 3.
     /// </summary>
     public void Signed(long value) => Number((ulong)(value << 1 ^ value >> 63));
 
@@ -87,7 +88,7 @@ public sealed class ByteWriter(int capacity = 256)
         Bytes(value.Bytes.Span);
     }
 
-    /// <summary>A sentence for people, cut to <see cref="ReasonChars"/>.</summary>
+    /// <summary>Writes an error message, cut to <see cref="ReasonChars"/>.</summary>
     public void Reason(string text) => Text(text.Length <= ReasonChars ? text : text[..ReasonChars]);
 
     /// <summary>Leaves room for bytes that are written later, by <see cref="Patch"/>.</summary>

@@ -3,19 +3,21 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Codec;
 
 /// <summary>Changes as bytes, for forwarding to the owner of the key.</summary>
-/// <remarks>The times that the node that proposes a change sets are left out.</remarks>
+/// <remarks>The times that the proposing node adds to a change are not encoded.</remarks>
 public static class ChangeCodec
 {
-    /// <summary>In the byte of the kind: the time of the first attempt follows.</summary>
+    /// <summary>A flag in the byte of the kind: the time of the first attempt follows.</summary>
     private const byte IsRetry = 0x80;
 
     /// <summary>A flag in the byte of the kind: a fence follows.</summary>
     private const byte IsFenced = 0x40;
 
-    /// <summary>In the byte of the kind, and only with a fence, whose feature level it shares.</summary>
+    /// <summary>
+    /// A flag in the byte of the kind: the change is part of a bulk operation. Valid only with a fence.
+    /// </summary>
     private const byte IsBulk = 0x20;
 
-    /// <summary>In the byte of the kind: the change ends with what it does to the history of its key.</summary>
+    /// <summary>A flag in the byte of the kind: the change ends with what it does to the history of its key.</summary>
     private const byte ConcernsHistory = 0x10;
 
     private const int LongestTag = 128;
@@ -80,7 +82,9 @@ public static class ChangeCodec
         };
     }
 
-    /// <summary>It is checked here, because a proposer must not fail on it.</summary>
+    /// <summary>
+    /// Reads the history that a restore brings, and validates it so that it cannot make a proposer throw.
+    /// </summary>
     private static ReadOnlyMemory<byte> ReadSavedHistory(ref ByteReader from)
     {
         var saved = from.Bytes(2 * Limits.ValueBytes);

@@ -9,15 +9,17 @@ namespace OrleansKv.Consensus.Codec;
 /// </summary>
 public static class ConfigurationCodec
 {
-    /// <summary>In the byte of the number of voters: each voter says when it joined, and a change may follow.</summary>
+    /// <summary>
+    /// A flag in the voter count: each voter has the epoch in which it joined, and a change of voters may follow.
+    /// </summary>
     private const byte WithReplacements = 0x80;
 
-    /// <summary>What follows the voters.</summary>
+    /// <summary>The tag after the list of voters, which says how a change in progress is encoded.</summary>
     private enum Following : byte
     {
         Nothing = 0,
 
-        /// <summary>As programs below feature level 3 write a replacement: the lost disk is left out.</summary>
+        /// <summary>A disk replacement in the format below feature level 3, which leaves the lost disk out.</summary>
         JoiningDisk = 1,
         NextVoters = 2,
     }
@@ -62,7 +64,10 @@ public static class ConfigurationCodec
         };
     }
 
-    /// <summary>As the joint configuration with the same quorums. The id of the lost disk is not known.</summary>
+    /// <summary>
+    /// Converts a disk replacement of the older format to the joint configuration with the same quorums. The id of the
+    /// lost disk is not known.
+    /// </summary>
     private static ClusterConfiguration WithJoining(ClusterConfiguration others, Voter joining)
     {
         if (others.Find(joining.Node) is not null || joining.DiskId == Guid.Empty)
@@ -98,7 +103,7 @@ public static class ConfigurationCodec
         return replaced ? voter with { Joined = Epoch(from.Number()) } : voter;
     }
 
-    /// <summary>One that no cluster reaches would leave no epoch for the next change of the voters.</summary>
+    /// <summary>Rejects an epoch so high that no change of voters could follow.</summary>
     private static long Epoch(long number) => number <= Limits.LastConfiguration
         ? number
         : throw new CodecException($"{number} is not a configuration epoch.");

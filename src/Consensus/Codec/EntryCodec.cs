@@ -130,7 +130,7 @@ public readonly ref struct PlainEntry
 
     public bool HasValue { get; init; }
 
-    /// <summary>In UTF-8.</summary>
+    /// <summary>The media type of the value, in UTF-8.</summary>
     public ReadOnlySpan<byte> ContentType { get; init; }
 
     public ReadOnlySpan<byte> Value { get; init; }

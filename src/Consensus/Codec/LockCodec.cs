@@ -10,7 +10,7 @@ public static class LockCodec
     private const byte HasBefore = 4;
     private const byte HasPolicy = 8;
 
-    /// <summary>A flag in the slot byte of a lock: its span follows.</summary>
+    /// <summary>A flag in the slot byte of a lock: its <see cref="KeyLock.Span"/> follows.</summary>
     private const byte HasSpan = 0x80;
 
     private enum Kind : byte
@@ -57,6 +57,7 @@ public static class LockCodec
             : throw new CodecException("A lock names no slot, or too many changes.");
     }
 
+    /// <summary>Encodes a step for forwarding to the owner of its key.</summary>
     /// <param name="step">Null: a read.</param>
     public static void WriteStep(ByteWriter to, LockStep? step)
     {
@@ -86,6 +87,7 @@ public static class LockCodec
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
 
+    /// <summary>Encodes the writes of a transaction as its commit record.</summary>
     /// <returns>The value of a slot; null if the writes do not fit into one.</returns>
     public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes)
     {

@@ -79,7 +79,9 @@ public static class ReplyCodec
         };
     }
 
-    /// <summary>A promise of a ballot without its entry is refused: it would be taken for an absent key.</summary>
+    /// <summary>
+    /// Reads a promise. A promise of a ballot without its entry is refused: it would be taken for an absent key.
+    /// </summary>
     private static Reply.Promise ReadPromise(ref ByteReader from)
     {
         var accepted = EntryCodec.ReadBallot(ref from);
@@ -89,7 +91,9 @@ public static class ReplyCodec
         return new(accepted, entry, from.Number());
     }
 
-    /// <summary>A ballot without its entry is valid: the reader already has the entry.</summary>
+    /// <summary>
+    /// Reads the answer to a read. A ballot without its entry is valid: the reader already has the entry.
+    /// </summary>
     private static Reply.ReadAnswer ReadAnswer(ref ByteReader from)
     {
         var accepted = EntryCodec.ReadBallot(ref from);

@@ -2,7 +2,9 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Consensus.Slots;
 
-/// <summary>The chosen entry of a slot, and what it says about the executions of that slot (rule R91).</summary>
+/// <summary>
+/// The chosen state of a slot: a system key whose compare-and-set commits or aborts a transaction (rule R91).
+/// </summary>
 /// <remarks>
 /// Even a large record takes one slot. Otherwise every reader, backup and recovery would have to join its parts.
 /// </remarks>
@@ -12,6 +14,7 @@ public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWri
     /// <summary>The value of a slot without a record.</summary>
     public static readonly Value Empty = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
 
+    /// <summary>Decodes the chosen entry of a slot.</summary>
     /// <param name="slot">Null if the slot has no entry.</param>
     public static SlotState Of(Entry? slot) => new(slot?.Revision ?? 0, LockCodec.ReadRecord(slot?.Value ?? Empty));
 

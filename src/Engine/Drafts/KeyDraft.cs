@@ -113,7 +113,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public WriteResult Append(Value end)
     {
         var asBytes = caller.Rules.IgnoresMediaTypes;
-        var append = OperationTable.Append.NewChange(value: Seen(end)) with { MaxLength = engine.MaxValueBytes(caller) };
+        var append =
+            OperationTable.Append.NewChange(value: Seen(end)) with { MaxLength = engine.MaxValueBytes(caller) };
         return Compute(append, Seen(String), joined => asBytes ? StringOf(joined.Bytes) : joined);
 
         Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;

@@ -57,8 +57,8 @@ internal sealed class BackgroundWork
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
         Verifier = new(
-            cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log,
-            stop);
+            cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null,
+            log, stop);
         _eraser = new(replica.Store, new(cluster, operations.Maintenance), cluster)
         {
             // A full replica never catches up, and erasing may be what makes room.

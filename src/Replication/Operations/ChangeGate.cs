@@ -11,7 +11,10 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// <summary>Milliseconds between two looks at the count.</summary>
     private const int DrainPause = 5;
 
-    /// <summary>A change that was stuck in the queues of a paused node must not be applied after the pause.</summary>
+    /// <summary>
+    /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
+    /// applied after the pause.
+    /// </summary>
     public static readonly WriteResult.NotApplied Resumed =
         new("This node has just resumed after a pause, and the request may have waited since before it.");
 

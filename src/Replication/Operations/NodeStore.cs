@@ -11,9 +11,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// The store as served by one node, to every door: it gives each call its deadline, and measures it. A change continues
-/// in <see cref="ChangeDispatcher"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md follows both
-/// through the files.
+/// The store as served by one node, to every client protocol: it gives each call its deadline, and measures it. A
+/// change continues in <see cref="ChangeDispatcher"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md
+/// follows both through the files.
 /// </summary>
 public sealed class NodeStore : INodeStore
 {
@@ -36,7 +36,7 @@ public sealed class NodeStore : INodeStore
 
     public IHistoryStore Histories => _parts.Histories;
 
-    /// <summary>Set before the first operation; null: nothing is measured.</summary>
+    /// <summary>The metrics of client operations. Set before the first operation; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
 
     public async ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken)
@@ -141,8 +141,8 @@ public sealed class NodeStore : INodeStore
         new(_parts.Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));
 
     /// <summary>
-    /// A full replica stays behind until it has room, and may hold a value that was purged long ago. So it answers
-    /// alone only if no majority does (rule R111).
+    /// Serves a get with local consistency. A replica with a full disk falls behind, and may hold a value that was
+    /// purged long ago, so it answers alone only if no majority does (rule R111).
     /// </summary>
     private async ValueTask<ReadResult> ReadLocalAsync(Key key, CancellationToken cancellation)
     {

@@ -3,7 +3,9 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Carries the messages on the streams between the replicas, which keep their order.</summary>
+/// <summary>
+/// Carries opaque messages of higher layers to the other nodes, in order, on the replicas' connections.
+/// </summary>
 internal sealed class PeerMessages(ClusterContext cluster) : IPeerMessages
 {
     private volatile Func<byte[], Task<byte[]>>? _answer;

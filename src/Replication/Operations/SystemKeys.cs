@@ -29,11 +29,14 @@ public sealed class SystemKeys : ISystemStore
         _lister = new(cluster, key => keys.GetAsync(key, cluster.Clock.Deadline));
     }
 
+    /// <summary>Reads a system key.</summary>
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
         _keys.GetAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
-    /// <summary>What this node's replica has, without asking others: it may be old, or never be chosen.</summary>
+    /// <summary>
+    /// Reads the value in this node's replica, without asking others: it may be old, or never be chosen.
+    /// </summary>
     public Value? Peek(string name) => _replica.TryReadRow(KeyOf(name), out var row) ? row?.Entry?.Value : null;
 
     /// <summary>Writes if the key still has this revision.</summary>
@@ -52,6 +55,7 @@ public sealed class SystemKeys : ISystemStore
     public Task<WriteResult> SetAsync(string name, Value value, CancellationToken cancellationToken) =>
         ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellationToken);
 
+    /// <summary>Deletes a system key.</summary>
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>ConditionFailed if the key has another revision, or does not exist.</returns>
     public Task<WriteResult> DeleteAsync(string name, long? revision, CancellationToken cancellationToken) =>

@@ -128,7 +128,8 @@ public sealed class KeyOperationsTests : IDisposable
     private Task<WriteResult> ChangeAsync(Change change) =>
         _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() =>
+        _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {

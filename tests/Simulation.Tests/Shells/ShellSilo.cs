@@ -33,7 +33,8 @@ internal sealed class ShellSilo : IKeyGrains
     /// <summary>For scenarios: the silos that this one takes for dead.</summary>
     public NodeSet Dead { get; set; }
 
-    public void Propose(ActiveKey activeKey, ProposerCall proposal) => Call(activeKey.Key, grain => grain.Propose(proposal));
+    public void Propose(ActiveKey activeKey, ProposerCall proposal) =>
+        Call(activeKey.Key, grain => grain.Propose(proposal));
 
     public void Read(ActiveKey activeKey, IGrainRead read) => Call(activeKey.Key, grain =>
     {
@@ -47,7 +48,8 @@ internal sealed class ShellSilo : IKeyGrains
     {
         var (dice, plan) = (_world.Dice, _world.Plan);
         if (_world.IsCalm || !dice.Chance(plan.GrainFails)) _process.Schedule(0, () => call(ActiveKeyOf(key)));
-        else if (dice.Chance(0.5)) _process.Schedule(dice.Around(plan.Timing.Operation / 3), () => call(ActiveKeyOf(key)));
+        else if (dice.Chance(0.5))
+            _process.Schedule(dice.Around(plan.Timing.Operation / 3), () => call(ActiveKeyOf(key)));
     }
 
     private ActiveKey ActiveKeyOf(Key key)

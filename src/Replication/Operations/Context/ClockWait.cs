@@ -1,9 +1,9 @@
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>Waits until the time of the store is known.</summary>
+/// <summary>Waits until the store's time, on which the clocks of a majority agree, is known.</summary>
 internal static class ClockWait
 {
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds between two checks of the clocks.</summary>
     private const int ClockPause = 10;
     private const int MajorityTimeout = 80;
 

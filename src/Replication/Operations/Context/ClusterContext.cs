@@ -65,7 +65,9 @@ public sealed record ClusterContext
     /// <summary>The ids that this node's replica has seen busy keys drop.</summary>
     public DroppedIds DroppedIds { get; }
 
-    /// <summary>The term under which this node creates the keys of its share; null until one is prepared.</summary>
+    /// <summary>
+    /// The term under which this node writes the keys that hash to it without a prepare each; null until it has one.
+    /// </summary>
     public ShareTerm? Share
     {
         get => Volatile.Read(ref field);

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>For rounds that count by one quorum, whatever the configuration of the node is by then.</summary>
+/// <summary>A view of the node with a pinned quorum, for rounds that must not follow a change of the voters.</summary>
 internal sealed class FixedQuorum(ITermSource terms, INodeState node, Quorum quorum) : ITermSource, INodeState
 {
     public long Epoch => terms.Epoch;
@@ -18,14 +18,19 @@ internal sealed class FixedQuorum(ITermSource terms, INodeState node, Quorum quo
 
     public bool IsSwitching => false;
 
-    /// <summary>Its requests fail once the replicas have left the configuration of the quorum (rule R45).</summary>
+    /// <summary>
+    /// Creates a context whose rounds count by the given quorum. Its requests fail once the replicas have left the
+    /// configuration of the quorum (rule R45).
+    /// </summary>
     public static ClusterContext Of(ClusterContext cluster, Quorum quorum)
     {
         var counting = new FixedQuorum(cluster.Terms, cluster.Node, quorum);
         return cluster.With(cluster.Replicas.Listed, counting, counting);
     }
 
-    /// <summary>Counts by the old voters alone (rules R72 and R74).</summary>
+    /// <summary>
+    /// Creates a context whose rounds count only the voters from before a change (rules R72 and R74).
+    /// </summary>
     public static ClusterContext OfOld(ClusterContext cluster, Quorum quorum) =>
         Of(cluster, quorum with { New = quorum.Old });
 

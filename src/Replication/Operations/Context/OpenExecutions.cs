@@ -12,13 +12,14 @@ internal sealed class OpenExecutions
     private readonly long[] _ends = new long[Enum.GetValues<ExecutionEnd>().Length];
     private long _waits;
 
-    /// <summary>Operations that have waited for a lock at a proposer of this node.</summary>
+    /// <summary>The number of operations that have waited for a lock at a proposer of this node.</summary>
     public long Waits => Volatile.Read(ref _waits);
 
-    /// <summary>The operations that wait for a read of the slot of an execution, of any node.</summary>
+    /// <summary>The operations that wait to learn whether a transaction, of any node, has committed.</summary>
     public Lanes<SlotExecution, SlotReader> Readers { get; } = new();
 
-    /// <param name="wound">Has the execution give way, unless it holds all its locks already.</param>
+    /// <summary>Registers an execution, so that an older transaction can ask it to abort.</summary>
+    /// <param name="wound">Aborts the execution, unless it already holds all its locks.</param>
     public void Begin(SlotExecution execution, Action wound) => _wounds[execution] = wound;
 
     public void End(SlotExecution execution, ExecutionEnd end)
@@ -37,14 +38,16 @@ internal sealed class OpenExecutions
         new KeyValuePair<string, object?>("orleanskv.outcome", end.ToString().ToLowerInvariant())));
 }
 
-/// <summary>Its result is null if no majority answered in time.</summary>
+/// <summary>
+/// An operation that waits for a transaction's commit record. It gets null if no majority answered in time.
+/// </summary>
 internal sealed class SlotReader()
     : TaskCompletionSource<SlotState?>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter;
 
 /// <summary>How an execution of a transaction ended.</summary>
 internal enum ExecutionEnd
 {
-    /// <summary>It could not get its locks, or was aborted by another operation or a clear.</summary>
+    /// <summary>The execution could not get its locks, or was aborted by another operation or a clear.</summary>
     Aborted,
 
     /// <summary>The execution gave way to an older transaction.</summary>

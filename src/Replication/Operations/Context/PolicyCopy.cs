@@ -14,8 +14,8 @@ namespace OrleansKv.Replication.Operations.Context;
 internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
 {
     /// <summary>
-    /// A change of the policies waits so long for a node that does not answer. It is no option, because all nodes must
-    /// agree on it.
+    /// How long a confirmed copy may be used, and so how long a change of the policies waits for a silent node. Not
+    /// an option, because all nodes must agree on it.
     /// </summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
 
@@ -28,7 +28,7 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
     /// <summary>For how long this node has known that <see cref="Last"/> is chosen.</summary>
     public TimeSpan KnownFor => time.GetElapsedTime(_copy.LearnedAt);
 
-    /// <summary>Null if the lease has run out: the policies must be read.</summary>
+    /// <summary>The policies, while the lease lasts; null if they must be read again.</summary>
     public PolicyTable? Current => Leased() ?? Renew();
 
     /// <summary>Whether a replica has reported a newer version, which may be chosen.</summary>
@@ -37,7 +37,7 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
     /// <summary>The operations that wait for the next read.</summary>
     public Lanes<Key, Waiter> Waiting { get; } = new();
 
-    /// <summary>An older version never replaces a newer one, but it confirms that one as well.</summary>
+    /// <summary>Stores chosen policies, and renews the lease. An older version never replaces a newer one.</summary>
     /// <param name="confirmedAt">A timestamp at which no newer version was chosen.</param>
     public void Keep(PolicyTable chosen, long confirmedAt)
     {
@@ -71,7 +71,10 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
         return Leased();
     }
 
-    /// <summary>A pong of another configuration may be that of a new disk before its handover (rule R75).</summary>
+    /// <summary>
+    /// The timestamp at which a replica was seen without newer policies. A report from another configuration does not
+    /// count: it may come from a new disk that does not have all keys yet (rule R75).
+    /// </summary>
     /// <returns>Null if the report confirms nothing.</returns>
     private static long? SeenAt(PolicyReport? report, long version, Quorum quorum, long now) =>
         report is null || report.Stored > version ? null

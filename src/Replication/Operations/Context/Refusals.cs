@@ -9,11 +9,11 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 
     internal static readonly WriteResult.NotApplied TooLate = new("It arrived after its deadline.");
 
-    /// <summary>This node must not propose.</summary>
+    /// <summary>The refusal of a node that has no vote, and so must not propose; otherwise null.</summary>
     public WriteResult.NotApplied? NoVote =>
         node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote.");
 
-    /// <summary>This node serves nothing, not even from its own replica.</summary>
+    /// <summary>The refusal of a node that serves nothing, not even from its own replica; otherwise null.</summary>
     public WriteResult.NotApplied? NotServing =>
         node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.")
         : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: its status says what to do.")
@@ -21,7 +21,7 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 
     public WriteResult.NotApplied NoMajority => NotServing ?? new($"{self} reaches no majority of the replicas.");
 
-    /// <summary>A value cannot be stored on a majority, as far as this node knows.</summary>
+    /// <summary>The refusal to store a value because full disks leave no majority for it; otherwise null.</summary>
     public WriteResult.InsufficientStorage? NoRoom
     {
         get

@@ -8,6 +8,7 @@ internal static class ReplicaLinkExtensions
 {
     private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");
 
+    /// <summary>Sends a request to one replica, and waits at most one round for its reply.</summary>
     /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
     public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ClusterContext cluster) =>
         Content(await link.AskAsync(cluster.Replicas.Ask(request), cluster));
@@ -16,6 +17,7 @@ internal static class ReplicaLinkExtensions
     public static Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster) =>
         WithinRoundAsync(cluster, reply => link.Send(request, reply));
 
+    /// <summary>Turns a call with a callback into a task that times out after one round.</summary>
     /// <param name="send">Takes the function that receives the reply.</param>
     public static async Task<PeerReply> WithinRoundAsync(ClusterContext cluster, Action<Action<PeerReply>> send)
     {
@@ -27,6 +29,7 @@ internal static class ReplicaLinkExtensions
         return await done.Task;
     }
 
+    /// <summary>Sends a request to one replica, without a timeout of its own.</summary>
     /// <returns>The reply, whenever it arrives; Unreachable when none will.</returns>
     public static async Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request)
     {

@@ -12,8 +12,8 @@ internal sealed class RetryLogCopy(
     ReplicationTiming timing)
 {
     /// <summary>
-    /// In milliseconds: the longest time that a request may take from its client to this node, and a second by which
-    /// the time of the store may be set back meanwhile.
+    /// Milliseconds that are added to the age of a retry: the longest time that a request may take from its client to
+    /// this node, and a second by which the time of the store may be set back meanwhile.
     /// </summary>
     private const long AgeSlack = 5000 + ClockSlack;
     private const long ClockSlack = 1000;
@@ -26,7 +26,8 @@ internal sealed class RetryLogCopy(
     public RetryLog Last => _copy.Log;
 
     /// <summary>
-    /// Null if it must be read again: a key may have been erased since, with the sign of a retry (rule R107).
+    /// The copy, if it is recent enough to use; otherwise null. An entry shows that a copy lacks a retry, but with an
+    /// old copy that entry may have been erased since (rule R107).
     /// </summary>
     public RetryLog? Current =>
         _copy is (var log, { } readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
@@ -36,8 +37,8 @@ internal sealed class RetryLogCopy(
     public int Count => Last.CountAt(ExpiryTime);
 
     /// <summary>
-    /// The time by which notes and their segments expire. After a step, none does until all that were written before
-    /// it have had their five minutes (rule R150).
+    /// The time by which notes and their segments expire. After a clock step, none does until all that were written
+    /// before it have had their five minutes (rule R150).
     /// </summary>
     public long ExpiryTime
     {
@@ -107,7 +108,10 @@ internal sealed class RetryLogCopy(
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
-    /// <summary>The change as the log knows it: an attempt whose retry is noted is a retry itself (R105).</summary>
+    /// <summary>
+    /// Returns the change with what the log knows of it. If its retry is noted, even a first attempt is treated as a
+    /// retry, because the other attempt may have been applied (rule R105).
+    /// </summary>
     public Change LookUp(RetryLog log, Change change)
     {
         change = WithoutDoubtfulDate(change);
@@ -137,7 +141,7 @@ internal sealed class RetryLogCopy(
         return date > now.Latest || MayHaveStepped(Math.Max(now.Earliest - date - AgeSlack, timing.Operation));
     }
 
-    /// <summary>The change, as one that was sent long ago if it <see cref="MayBeMisdated"/>.</summary>
+    /// <summary>Returns the change with its first attempt dated long ago, if it <see cref="MayBeMisdated"/>.</summary>
     public Change WithoutDoubtfulDate(Change change) =>
         MayBeMisdated(change) ? change with { FirstSentAfter = Change.SentLongAgo, AbsentUpTo = 0 } : change;
 
@@ -150,9 +154,11 @@ internal sealed class RetryLogCopy(
     /// </summary>
     private bool MayOutliveTombstone(long age) => age + timing.Operation >= timing.Grace;
 
+    /// <summary>A version of the log, with the time at which its read began.</summary>
     /// <param name="ReadAt">Null: it was never read.</param>
     private sealed record Copy(RetryLog Log, long? ReadAt);
 
+    /// <summary>What a waiting operation requires of the next version of the log.</summary>
     /// <param name="Changes">The log must have notes of the retries among them, if it has room.</param>
     /// <param name="Epoch">The clear epoch that the log must have reached.</param>
     /// <param name="Route">How the log is written; null: by a proposer of this node.</param>

@@ -8,6 +8,7 @@ internal static class RowFetching
     public static readonly WriteResult.NotApplied TooSlow =
         new("A node's disk did not complete a read in time. Try again.");
 
+    /// <summary>Loads the row of a key into memory, without blocking the calling thread.</summary>
     /// <returns>False if the row is not in memory by the deadline.</returns>
     public static async Task<bool> FetchAsync(this RowFetcher rows, Key key, OperationClock clock, Deadline deadline)
     {

@@ -15,6 +15,7 @@ public sealed class WaitingOperations(
 
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>Reserves room for one waiting operation.</summary>
     /// <param name="valueBytes">The size of its value.</param>
     /// <returns>False if there is no room; otherwise it must leave exactly once.</returns>
     public bool TryEnter(int valueBytes)

@@ -17,6 +17,7 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
     /// <summary>Tries of one page: a trim can lose to the owner of its key, which trims it too.</summary>
     private const int Tries = 3;
 
+    /// <summary>Trims the hidden revisions of all keys with a prefix.</summary>
     /// <returns>False if no majority answered: some may be left.</returns>
     public async Task<bool> TrimAsync(string prefix)
     {

@@ -14,7 +14,7 @@ internal sealed class KeyHistories(
     ClusterContext cluster, KeyOperations operations, OwnerClient ownerClient, KeyReads reads, QuorumScan scan)
     : IHistoryStore
 {
-    /// <summary>Keys of a page that are read by themselves at a time; each may have 1 MiB.</summary>
+    /// <summary>The most keys of a page that are read concurrently; each may have 1 MiB.</summary>
     private const int Parallel = 8;
 
     private static readonly KeyHistory Unknown = new([], HistoryCut.None);
@@ -42,7 +42,10 @@ internal sealed class KeyHistories(
         return null;
     }
 
-    /// <summary>The purge goes to the owner: a busy proposer would take the key back from any other node.</summary>
+    /// <summary>
+    /// Removes all earlier revisions of a key. The purge goes to the owner: a busy proposer would take the key back
+    /// from any other node.
+    /// </summary>
     public async Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken)
     {
         var deadline = cluster.Clock.Deadline;
@@ -57,7 +60,10 @@ internal sealed class KeyHistories(
 
     public bool MayCover(Key key) => cluster.Policies.Current is not { } table || table.RuleOf(key).Keeps;
 
-    /// <summary>A clear takes the histories of the ordinary keys, so their policies count from the last one.</summary>
+    /// <summary>
+    /// Reads the history policies. A clear deletes the histories of ordinary keys, so their policies are reported as in
+    /// force since the last clear at the earliest.
+    /// </summary>
     public async Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken)
     {
         var deadline = cluster.Clock.Deadline;
@@ -78,7 +84,10 @@ internal sealed class KeyHistories(
         new PolicyEdits(cluster, operations, new(cluster, operations, this)).RunAsync(edit, cancellationToken)
             .WaitAsync(cancellationToken);
 
-    /// <summary>It ends early when it is large, or has taken half the time of an operation.</summary>
+    /// <summary>
+    /// Reads the histories of the candidates. The page ends early when it is large, or has taken half the time of an
+    /// operation.
+    /// </summary>
     private async Task<HistoryPage?> PageAsync(CandidatePage candidates, int limit, PolicyTable policies)
     {
         var found = new List<ListedHistory>();
@@ -122,6 +131,7 @@ internal sealed class KeyHistories(
             ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
     }
 
+    /// <summary>Converts an entry to the history that a client may see, newest revision first.</summary>
     /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>
     private KeyHistory HistoryOf(Key key, Entry? entry, PolicyTable policies, bool isListed)
     {

@@ -10,7 +10,9 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
     /// <summary>Milliseconds between two looks at the reports of the peers.</summary>
     private const int Pause = 20;
 
-    /// <summary>The monotonic clocks of two machines may run at different speeds.</summary>
+    /// <summary>
+    /// The lease with a margin, because the monotonic clocks of two machines may run at different speeds.
+    /// </summary>
     private static readonly TimeSpan LongestLease = PolicyCopy.Lease * 1.1;
 
     private static readonly WriteResult TooMany = new WriteResult.TooLong(
@@ -31,6 +33,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         return result;
     }
 
+    /// <summary>Applies the edit by compare-and-set, and repeats it if another edit came first.</summary>
     /// <returns>If committed, with the version that has the edit.</returns>
     private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
@@ -70,14 +73,17 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         return doubt ?? cluster.Refusals.Unanswered;
     }
 
-    /// <summary>A policy that a wrong clock has dated ahead has been in force since now at least.</summary>
+    /// <summary>Replaces start times that a wrong clock has put in the future by the present.</summary>
     private static PolicyTable WithoutFutureTimes(PolicyTable table, long now) =>
         PolicyTable.Of(table.Policies.Select(policy =>
             FutureTimes.IsAhead(policy.Since?.ToUnixTimeMilliseconds() ?? 0, now)
                 ? policy with { Since = new UnixTime(now).Date }
                 : policy));
 
-    /// <summary>If the voters have changed meanwhile, a node that has left may still hold a lease.</summary>
+    /// <summary>
+    /// Whether every peer reports that it uses this version or a later one. False if the voters have changed meanwhile,
+    /// because a node that has left may still hold a lease.
+    /// </summary>
     private bool IsUsedByAll(long version, long configuration) =>
         cluster.Replicas.Quorum is var quorum && quorum.ConfigurationEpoch == configuration
         && cluster.Replicas.LinksOf(quorum).Skip(1).All(link => link.Policies?.Used >= version);

@@ -4,13 +4,18 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Histories;
 
-/// <summary>A majority completes a purge. This finds the other replicas that it has not reached (rule R135).</summary>
+/// <summary>
+/// Finds the replicas that may still hold purged revisions: a purge needs only a majority (rule R135).
+/// </summary>
 internal static class StaleReplicas
 {
     /// <summary>Milliseconds between two looks at a replica that is behind: usually its accept is in flight.</summary>
     private static readonly int[] Pauses = [5, 20, 75, 300, 600];
 
-    /// <summary>A full replica has probably refused the entry, and must not slow down each step of a purge.</summary>
+    /// <summary>
+    /// How many of the pauses a full replica gets. It has probably refused the entry, and must not slow down each step
+    /// of a purge.
+    /// </summary>
     private const int PausesIfFull = 3;
 
     /// <returns>The voters that do not answer, or hold an older entry of one of the keys than a majority.</returns>

@@ -20,10 +20,13 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// <summary>Bytes of values after which the next reads are fewer.</summary>
     private const int Large = 256 * 1024;
 
-    /// <summary>Each round that does not fill the page asks for so many times more candidates.</summary>
+    /// <summary>The factor by which the number of candidates grows after a round that did not fill the page.</summary>
     private const int Growth = 8;
 
-    /// <summary>A replica that is behind may name the same deleted key every time.</summary>
+    /// <summary>
+    /// The most times that a queue is scanned again because its keys were gone. A replica that is behind may name the
+    /// same deleted key every time.
+    /// </summary>
     private const int MaxRescans = 4;
 
     private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
@@ -33,9 +36,9 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     internal SharedPages Pages => field ??= new(cluster.Time, Scan.NextPresentAsync);
 
     /// <summary>
-    /// A page ends early rather than late: if it takes half the time of an operation it may be short or even empty,
-    /// and where values are large it holds <see cref="Limits.PageBytes"/> and little more. Its cursor says where to
-    /// continue.
+    /// Lists or counts one page of keys. A page ends early rather than late: if it takes half the time of an operation
+    /// it may be short or even empty, and where values are large it holds <see cref="Limits.PageBytes"/> and little
+    /// more. Its cursor says where to continue.
     /// </summary>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
@@ -59,7 +62,10 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         return NoMajority;
     }
 
-    /// <summary>Where the digests of a count differ, a page of keys is named; then the digests grow again.</summary>
+    /// <summary>
+    /// Gets the next candidates. A count compares digests of many keys; where those differ, it falls back to a page of
+    /// names, and then tries growing digests again.
+    /// </summary>
     private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
         if (!page.IsCount) return await Pages.ReadAsync(keys, values, PeerRequest.Page.MaxBytesOfValues);
@@ -68,6 +74,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);
     }
 
+    /// <summary>Adds the candidates that have a value to the page, and reads those that are not proven yet.</summary>
     /// <returns>Null if the page has room for more.</returns>
     private async Task<ListResult?> FillAsync(Page page, CandidatePage found, CancellationToken cancellation)
     {
@@ -93,6 +100,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         return null;
     }
 
+    /// <summary>A page of a listing or a count while it is being filled.</summary>
     /// <param name="enough">When it ends, on <see cref="OperationClock.Now"/>.</param>
     private sealed class Page(ListQuery query, long enough)
     {
@@ -114,13 +122,18 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         /// <summary>Keys that the next digest of a count may cover.</summary>
         public int Digested { get; set; } = PeerRequest.Count.MaxValues;
 
-        /// <summary>Keys that may be read by themselves at a time.</summary>
+        /// <summary>How many single keys may be read concurrently.</summary>
         public int Reads { get; private set; } = ParallelLarge;
 
-        /// <summary>No more keys than the page needs, unless earlier reads found nothing.</summary>
+        /// <summary>
+        /// How many candidates to take next: those that the page lacks, and one more for each that was absent.
+        /// </summary>
         public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
 
-        /// <summary>True once for a count that has filled a page, and so may cover most of the store.</summary>
+        /// <summary>
+        /// Whether to try counting by the replicas' running totals. True only once, for a count that has filled a page
+        /// and so may cover most of the store.
+        /// </summary>
         public bool TakeCensusTurn()
         {
             var isLargeCount = IsCount && query.After is null && Count >= Limits.PageKeys;
@@ -129,6 +142,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
             return true;
         }
 
+        /// <summary>Adds or counts the candidates that have a value.</summary>
         /// <param name="results">The results of the candidates that were read one by one.</param>
         /// <returns>The last key, if the page is full.</returns>
         public string? Add(ReadOnlySpan<Candidate> candidates, ReadResult[] results)

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Operations.Listing;
 internal sealed class NextKeys(
     ClusterContext cluster, Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
 {
-    /// <summary>In milliseconds: after it, a key whose worker has not deleted it is handed out again.</summary>
+    /// <summary>Milliseconds after which a key that its worker has not deleted is handed out again.</summary>
     private const int Lease = 1000;
 
     /// <summary>
@@ -49,6 +49,7 @@ internal sealed class NextKeys(
         return await lister.RunAsync(query with { Limit = 1 }, cancellation);
     }
 
+    /// <summary>Hands out the next key of a range, for a worker at this node or at a peer.</summary>
     /// <returns>Null if no key was found that is not handed out already.</returns>
     public Task<Key?> OfferAsync(KeySelection keys)
     {
@@ -74,7 +75,10 @@ internal sealed class NextKeys(
         return reply is PeerReply.Next next ? next.Key : await OfferAsync(keys);
     }
 
-    /// <summary>A scan serves only callers that came before it began, so it sees what they have written.</summary>
+    /// <summary>
+    /// Scans a range and hands out its keys, until no caller waits. A scan serves only callers that came before it
+    /// began, so it sees what they have written.
+    /// </summary>
     private async Task ServeAsync(KeySelection keys)
     {
         while (TakeCallers(keys) is { } callers)
@@ -99,7 +103,10 @@ internal sealed class NextKeys(
         }
     }
 
-    /// <summary>Keys alone are cheaper to read, but only a page skips deleted keys with a history (R64).</summary>
+    /// <summary>
+    /// Scans for candidates. A scan of names is cheaper, but only a scan of entries skips deleted keys that keep a
+    /// history (rule R64).
+    /// </summary>
     private async Task<CandidatePage?> ScanAsync(KeySelection keys, int values) =>
         replica.Runs.HasHistoriesIn(keys.Span)
         && await QuorumPage.TryReadAsync(cluster, keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page
@@ -120,7 +127,10 @@ internal sealed class NextKeys(
         }
     }
 
-    /// <summary>A key that was written again since it was handed out is a new entry of the queue.</summary>
+    /// <summary>
+    /// Reserves a key for one worker, unless another has it. A key that was written again since it was handed out is a
+    /// new entry of the queue.
+    /// </summary>
     private bool TryOffer(string from, Key key)
     {
         var revision = replica.TryReadRow(key, out var row) && row?.Entry is { IsTombstone: false } entry
@@ -135,6 +145,7 @@ internal sealed class NextKeys(
         }
     }
 
+    /// <summary>The reservation of a key for one worker.</summary>
     /// <param name="Revision">The revision of the value that this node's replica held; 0: none.</param>
     private readonly record struct Offer(long Revision, long Until);
 }

@@ -14,12 +14,15 @@ internal static class QuorumPage
     /// <summary>The number of keys that can be read one by one in less time than another page takes.</summary>
     internal const int FewKeys = 32;
 
-    /// <summary>The replicas of a busy store agree between its writes, which a later try may find.</summary>
+    /// <summary>
+    /// How often the totals of the replicas are compared. In a busy store they agree only between writes.
+    /// </summary>
     private const int CensusTries = 8;
 
-    /// <summary>What even a busy peer reads. It is late only after that time.</summary>
+    /// <summary>The rate at which even a busy peer reads rows. It determines when other peers are asked too.</summary>
     private const int RowsPerMillisecond = 10;
 
+    /// <summary>Reads a page of rows from a majority, with the entries on which that majority agrees.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <param name="bytes">Each replica also stops once its page has this size.</param>
     /// <returns>Null if no majority in one clear epoch has answered: ask for keys alone.</returns>
@@ -66,7 +69,7 @@ internal static class QuorumPage
     }
 
     /// <summary>Counts a range that has nearly all ordinary keys, without reading them (rule R129).</summary>
-    /// <returns>Null if no majority has the same census without a lock: count page by page.</returns>
+    /// <returns>Null if no majority has equal totals and no locked key: count page by page.</returns>
     public static async Task<long?> TryCountAllAsync(ClusterContext cluster, KeySelection keys)
     {
         if (keys.ShowsSystem) return null;
@@ -105,6 +108,7 @@ internal static class QuorumPage
         };
     }
 
+    /// <summary>Decides what the replicas' rows prove about the current key of the merge.</summary>
     /// <param name="nodes">The nodes that the rows came from.</param>
     /// <returns>Null if the key is proven absent.</returns>
     private static Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum, ClusterContext cluster)

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Listing;
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
 internal sealed class QuorumScan(ClusterContext cluster)
 {
-    /// <summary>The union of the next rows of a majority, as far as all of them have come.</summary>
+    /// <summary>Merges the next rows of a majority, up to the last key that all of its replicas have reached.</summary>
     /// <param name="values">Each replica stops after so many rows with a value.</param>
     /// <returns>Null if no majority answered in time.</returns>
     public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
@@ -86,7 +86,10 @@ internal sealed class QuorumScan(ClusterContext cluster)
                 : null;
     }
 
-    /// <summary>A replica may lack rows because of a clear that no majority knows yet: it is completed first.</summary>
+    /// <summary>
+    /// Asks a majority for its rows. A replica may lack rows because of a clear that no majority knows yet, so that
+    /// clear is completed first.
+    /// </summary>
     private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values, Deadline deadline)
     {
         var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
@@ -104,14 +107,17 @@ internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
     /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
     public string? Last { get; init; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
 
-    /// <summary>Further keys up to <see cref="Last"/>, for which all replicas of the majority have a value.</summary>
+    /// <summary>
+    /// The number of further keys up to <see cref="Last"/>, for which all replicas of the majority have a value.
+    /// </summary>
     public int Counted { get; init; }
 }
 
+/// <summary>A key that a scan has found, and that may have a value.</summary>
 /// <param name="IsHeld">Some replica of the majority has a value for it.</param>
 /// <param name="IsHeldByAll">All of them have one.</param>
 internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll)
 {
-    /// <summary>Its value as a read would return it; null: it must be read by itself.</summary>
+    /// <summary>The key's entry as a get would return it; null if the key needs a read of its own.</summary>
     public Entry? Chosen { get; init; }
 }

@@ -22,12 +22,15 @@ internal sealed class Clearing(ClusterContext cluster)
     private static readonly WriteResult NoMajority =
         new WriteResult.NotApplied("No majority of the replicas answered in time.");
 
-    /// <summary>Reads the epoch to clear, which is the revision of the committed result.</summary>
+    /// <summary>
+    /// Reads the current clear epoch from a majority, and returns it as the revision of a committed result.
+    /// </summary>
     public async Task<WriteResult> BeginAsync(Deadline deadline) =>
         await HighestAsync(new Request.AskEpoch(), deadline) is { } highest
             ? new WriteResult.Committed(highest.Epoch, false)
             : NoMajority;
 
+    /// <summary>Clears the store by moving a majority to the next clear epoch.</summary>
     /// <param name="revisionFloor">Every revision after the clear is above it; 0: not raised.</param>
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
     public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, Deadline deadline)
@@ -63,7 +66,7 @@ internal sealed class Clearing(ClusterContext cluster)
         }
     }
 
-    /// <summary>A silent peer costs one round, not the whole deadline.</summary>
+    /// <summary>The deadline of one try, so that a silent peer costs one round and not the whole operation.</summary>
     private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(cluster.Clock.RoundEnd);
 
     private async Task<Reply.CurrentEpoch?> HighestAsync(Request ask, Deadline deadline)
@@ -76,7 +79,8 @@ internal sealed class Clearing(ClusterContext cluster)
         Majority.AskAsync(cluster, cluster.Replicas.Ask(request), EpochOf, deadline);
 
     /// <summary>
-    /// A replica that is already in a later epoch has cleared everything that this request would clear.
+    /// The clear epoch in a reply. A replica that is already in a later epoch has cleared everything that this request
+    /// would clear.
     /// </summary>
     private static Reply.CurrentEpoch? EpochOf(PeerReply reply) => (reply as PeerReply.Protocol)?.Reply switch
     {

@@ -10,19 +10,21 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
 /// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
 /// </summary>
-/// <param name="prefix">The keys whose tombstones are lifted: ordinary ones, or those of an application.</param>
+/// <param name="prefix">
+/// The keys whose tombstones are raised to the floor: ordinary ones, or those of an application.
+/// </param>
 internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, long floor, string prefix)
 {
-    /// <summary>Few enough to be lifted before a client gives up on its request.</summary>
+    /// <summary>The rows in a page: few enough to be processed before a client gives up on its request.</summary>
     internal const int PageRows = 256;
 
-    /// <summary>Keys at a time; each may have 1 MiB.</summary>
+    /// <summary>The most keys that are processed concurrently; each may have 1 MiB.</summary>
     private const int Parallel = 32;
 
-    /// <summary>In milliseconds.</summary>
+    /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 50;
 
-    /// <summary>The name of an application begins with a letter or a digit.</summary>
+    /// <summary>A cursor above all keys of applications, whose names begin with a letter or a digit.</summary>
     private const string AfterApplications = Applications.Prefix + "~";
 
     private readonly bool _isOfApplication = Applications.Contain(prefix);
@@ -66,8 +68,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     }
 
     /// <summary>
-    /// A node that was away may still begin keys under its share term. The others refuse them, but a prepare adopts
-    /// them from its own replica. So that replica should have the floor as soon as it is back.
+    /// Keeps sending the floor to a node until it has it. A node that was away may still create keys below the floor
+    /// under its old term. The others refuse them, but a prepare adopts them from its own replica.
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {
@@ -84,8 +86,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     private bool IsInRange(string key) => key.StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// A ballot above every term that may not know the floor. Each replica first raises its floor, and then names the
-    /// highest ballot that it has promised.
+    /// Finds a ballot above every term that may not know the floor. Each replica first raises its floor, and then names
+    /// the highest ballot that it has promised.
     /// </summary>
     private async Task<Ballot?> FindSealAsync(Quorum quorum)
     {
@@ -97,6 +99,7 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
         return answers?.Replies.Max(highest => highest.Of.Ballot).Seal();
     }
 
+    /// <summary>Raises the revision of a deleted or expired key to the floor (rule R116).</summary>
     /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
     private async Task<bool> RaiseTombstoneAsync(Key key)
     {
@@ -113,7 +116,9 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
             && (raised.Revision >= floor || !cluster.StoreTime.IsDue(raised));
     }
 
-    /// <summary>Waits for every replica that is up: a tombstone that only one has can still be adopted.</summary>
+    /// <summary>
+    /// Asks every replica that is up, and waits for all: a tombstone that only one has can still be adopted.
+    /// </summary>
     /// <returns>Null if those that answered are not a quorum.</returns>
     private async Task<(T[] Replies, NodeSet From)?> AskAllAsync<T>(
         Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)

@@ -8,8 +8,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// What the grain of a key holds: the key's proposer, and the value that it last found in this node's replica. It is
-/// the key's entry in the <see cref="ProposerCache"/>.
+/// The in-memory state of a key that is in use, which its grain holds: the key's proposer, and the value that it last
+/// found in this node's replica. It is the key's entry in the <see cref="ProposerCache"/>.
 /// </summary>
 public sealed class ActiveKey
 {
@@ -29,20 +29,24 @@ public sealed class ActiveKey
 
     public Key Key { get; }
 
-    /// <summary>Null while no grain holds it.</summary>
+    /// <summary>The activation that holds this key; null while there is none.</summary>
     public IKeyActivation? Grain { get; internal set; }
 
     internal KeyProposer Proposer { get; }
 
-    /// <summary>The operations that have rented it. Changed under the lock of the cache, as are the next two.</summary>
+    /// <summary>
+    /// The number of operations that are using the proposer. Changed under the lock of the cache, as are the next two.
+    /// </summary>
     internal int Users { get; set; }
 
-    /// <summary>Its place in a queue of the cache; null if it is not kept.</summary>
+    /// <summary>The key's node in an eviction queue of the cache; null if it is in none.</summary>
     internal LinkedListNode<ActiveKey>? Place { get; set; }
 
     internal int ChargedBytes { get; set; }
 
-    /// <summary>The proposer and the replica usually share one entry.</summary>
+    /// <summary>
+    /// The size of the entry in memory. The proposer and the last read usually share it, so it counts once.
+    /// </summary>
     internal int HeldBytes => Math.Max(Proposer.HeldBytes, _held.Entry?.Bytes ?? 0);
 
     /// <summary>Called by the grain: passes an operation to the proposer, unless the node has taken it back.</summary>
@@ -60,7 +64,10 @@ public sealed class ActiveKey
         }
     }
 
-    /// <summary>Called by the grain: answers for this node's replica, and if need be by its term (rule R123).</summary>
+    /// <summary>
+    /// Called by the grain: answers a get with the row of this node's replica, and if necessary with the entry that the
+    /// proposer chose last (rule R123).
+    /// </summary>
     public void Read(IGrainRead read)
     {
         MarkUsed();
@@ -73,6 +80,7 @@ public sealed class ActiveKey
         if (_uses <= 1) _uses++;
     }
 
+    /// <summary>Reads and resets the count of uses.</summary>
     /// <returns>How often it was used since the last call; at most 2.</returns>
     internal int TakeUses() => Interlocked.Exchange(ref _uses, 0);
 
@@ -82,7 +90,10 @@ public sealed class ActiveKey
         Proposer.Dispose();
     }
 
-    /// <summary>Other proposers write to the replica too, so what the grain holds is compared with it.</summary>
+    /// <summary>
+    /// One get in progress at the grain. The cached entry is checked against the replica every time, because other
+    /// proposers write there too.
+    /// </summary>
     private sealed class Answer(ActiveKey activeKey, IGrainRead read)
         : ChosenQuery(read.Epoch, read.ConfigurationEpoch), IReplyReceiver
     {

@@ -11,14 +11,21 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 internal static class EarlierAttempts
 {
-    /// <summary>Unlike a forgotten outcome, it is worth a retry.</summary>
+    /// <summary>
+    /// The result if a replica did not answer the search. Unlike a forgotten outcome, it is worth a retry.
+    /// </summary>
     public static readonly WriteResult Unanswered =
         new WriteResult.Unknown("A replica that may know the outcome did not answer in time.");
 
-    /// <summary>The entry of a read. Without one, the key may have had changes that were erased.</summary>
+    /// <summary>
+    /// The entry that a read found, or for an absent key a placeholder that says that ids may have been erased.
+    /// </summary>
     public static Entry EntryOf(ProvenEntry read) => read.Entry ?? Entry.Unwritten(read.Epoch, baseRevision: 1);
 
-    /// <returns>The result of that attempt, or that it is forgotten; null if none is a part of the entry.</returns>
+    /// <summary>
+    /// Looks for an applied attempt of a change: in the entry, at this node, and then at the other replicas.
+    /// </summary>
+    /// <returns>The result of that attempt, or an unknown outcome; null if none was applied up to this entry.</returns>
     public static async Task<WriteResult?> FindAsync(
         ClusterContext cluster, Key key, Change change, Entry chosen, Deadline deadline)
     {

@@ -13,23 +13,26 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     private static readonly WriteResult Busy =
         new WriteResult.NotApplied("Too many keys with large histories are being changed at the same time.");
 
-    /// <summary>Bytes of the entries that have their turn: the writes of other keys wait behind these.</summary>
+    /// <summary>The total size of large entries that may be written concurrently. Further keys wait.</summary>
     private const int MaxBytes = 3 * Limits.ValueBytes;
 
-    /// <summary>Smaller entries need no turn: even those of a large batch take only a few megabytes.</summary>
+    /// <summary>
+    /// The size up to which an entry needs no turn: even a large batch of those takes only a few megabytes.
+    /// </summary>
     private const int SmallEntry = 16 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, Turn> _turns = [];
 
-    /// <summary>Oldest first. The budgets of the engine bound it.</summary>
+    /// <summary>The turns that have not begun, oldest first. The engine's limits on requests bound the queue.</summary>
     private readonly Queue<Turn> _waiting = new();
 
     private long _bytes;
 
     /// <summary>
-    /// The operations of one key share a turn, as they share accepts. A locked key needs none: its operations ride on
-    /// the release, and must not keep the transaction from its other keys. Nor does the lookup of a lost outcome.
+    /// Queues a call for its key's turn to write. The operations of one key share a turn, as they share accepts. A
+    /// locked key needs none: its operations ride on the release, and must not keep the transaction from its other
+    /// keys. Nor does the lookup of a lost outcome.
     /// </summary>
     /// <returns>Null if the call needs no turn.</returns>
     public Turn? Join(Key key, ProposerCall call)
@@ -47,7 +50,9 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
         }
     }
 
-    /// <summary>Proposes in the turn, which ends with its first result: a busy key must give way.</summary>
+    /// <summary>
+    /// Waits for the key's turn, and proposes. The turn ends with its first result, so a busy key gives way.
+    /// </summary>
     public async Task<Proposed> RunAsync(Turn turn, ProposerCall call, Func<Task<Proposed>> propose)
     {
         var hasBegun = turn.Begun.Task.IsCompleted;

@@ -25,6 +25,6 @@ public interface IKeyGrains
 /// <summary>The activation of a key's grain, as the <see cref="ProposerCache"/> knows it.</summary>
 public interface IKeyActivation
 {
-    /// <summary>Asks it to end. Called under a lock, so it must only queue the work.</summary>
+    /// <summary>Asks the grain to deactivate. Called under a lock, so it must only queue the work.</summary>
     void Evict();
 }

@@ -3,10 +3,10 @@ using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
-/// <summary>Proposes for one key, or for any.</summary>
+/// <summary>Runs operations through consensus. An implementation serves either one key or all keys.</summary>
 public interface IProposer
 {
-    /// <summary>Applies a change, or with null reads with proof.</summary>
+    /// <summary>Applies a change. With null instead of a change, reads the chosen entry.</summary>
     Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline);
 
     /// <summary>Locks the key for a transaction, or releases it.</summary>

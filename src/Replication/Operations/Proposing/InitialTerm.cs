@@ -5,8 +5,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Finds the term under which a key's proposer begins without a prepare: a part of this node's share term, or one that
-/// was parked for the key (rules R12, R57 and R127).
+/// Finds the term under which a key's proposer begins without a prepare: a part of the term that this node has prepared
+/// for all its keys, or the term of the key's evicted proposer (rules R12, R57 and R127).
 /// </summary>
 internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
 {
@@ -18,8 +18,9 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     private volatile ShareTerm? _share;
 
     /// <summary>
-    /// Called outside the lock of the proposer, because it may read the disk. A row that is outdated when it is used
-    /// leads to a term that another proposer has resumed, or that the other replicas reject.
+    /// Reads this node's row of the key, and claims the key if possible. Called outside the lock of the proposer,
+    /// because it may read the disk. A row that is outdated when it is used leads to a term that another proposer has
+    /// resumed, or that the other replicas reject.
     /// </summary>
     public Found Find()
     {
@@ -39,9 +40,9 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     }
 
     /// <summary>
-    /// Called under the lock. Has the proposer take the term that was found, before its first operation. It also learns
-    /// whether the term is still promised here: an accept under the old term would be refused, and after many changes
-    /// by another node its outcome could be unknown (rule R16).
+    /// Gives the proposer the term that was found, under the proposer's lock. The proposer also learns whether the term
+    /// is still promised here: an accept under the old term would be refused, and after many changes by another node
+    /// its outcome could be unknown (rule R16).
     /// </summary>
     public void ApplyTo(Found found, Proposer proposer)
     {

@@ -82,12 +82,16 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
     }
 
-    /// <summary>The chosen entry, whatever its lock and its expiry; without a write if the replicas agree.</summary>
+    /// <summary>
+    /// Reads the chosen entry, even if it is locked or expired. Writes nothing if the replicas agree.
+    /// </summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
         await QuorumRead.RunAsync(cluster, key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
 
-    /// <summary>A step of a transaction. An overdue value expires before it is locked (rule R89).</summary>
+    /// <summary>
+    /// Proposes a lock, a release or a trim. An expired value is deleted before it is locked (rule R89).
+    /// </summary>
     /// <param name="step">Null: reads the chosen entry, whatever its lock and its expiry.</param>
     public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline)
     {
@@ -167,7 +171,9 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    /// <summary>The result of a read that found a chosen entry, and has seen through its lock.</summary>
+    /// <summary>
+    /// Turns a chosen entry, whose lock is resolved, into the result of a get. Deletes an expired value.
+    /// </summary>
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
@@ -182,7 +188,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    /// <summary>The tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion.</summary>
+    /// <summary>
+    /// Creates the delete of an expired value. The tombstone keeps the expiry, by which a watcher distinguishes expiry
+    /// from deletion.
+    /// </summary>
     public static Change Expiry(ClusterContext cluster, Entry overdue) =>
         Change.Delete(cluster.Ids.Next(), overdue.Revision) with { Expiry = new(overdue.ExpiresAt), IsBulk = true };
 
@@ -195,11 +204,16 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         return new ReadResult.Found(value, entry.Revision, expires, confirmed);
     }
 
-    /// <summary>A change that names a revision cannot be applied twice, and no client changes a vital key.</summary>
+    /// <summary>
+    /// Whether a change must consult the retry log. A first attempt that names a revision cannot be applied twice, and
+    /// no client changes the cluster's own keys.
+    /// </summary>
     private static bool UsesLog(Key key, Change change) =>
         !key.IsVital && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
 
-    /// <summary>A change that cannot be applied now still gets the result of an earlier attempt (rule R109).</summary>
+    /// <summary>
+    /// Looks for the result of an earlier attempt, for a change that cannot be applied now (rule R109).
+    /// </summary>
     private async Task<WriteResult?> FindAsync(Key key, Change change, Deadline deadline) =>
         await ChosenAsync(key, deadline) is { } read
             ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
@@ -209,8 +223,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private static Change Stamped(Change change, long now) => change with { LastSentBy = new(now) };
 
     /// <summary>
-    /// Handles a condition that was judged on an overdue entry: the entry expires first, then the condition is judged
-    /// again.
+    /// The entry on which a condition failed, if its value has expired and must be deleted first; otherwise null.
     /// </summary>
     private Entry? OverdueEntry(Proposed proposed) =>
         proposed is { Result: WriteResult.ConditionFailed, Entry: { } entry }

@@ -9,7 +9,7 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// The shell around one key's proposer: sends its requests to the replicas and passes their answers back.
+/// Does the I/O for one key's proposer: sends its requests to the replicas and passes their answers back.
 /// </summary>
 public sealed class KeyProposer : IProposer, IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     private long _timerAt = long.MaxValue;
     private bool _isExecuting;
 
-    /// <summary>The execution whose slot is being read, and whether to abort it; null: none. Under the lock.</summary>
+    /// <summary>The running check of the transaction that blocks this key; null: none. Guarded by the lock.</summary>
     private Effect.Inquire? _inquiry;
 
     /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>
@@ -51,7 +51,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Applies a change, or with null reads with proof.</summary>
+    /// <summary>Applies a change. With null instead of a change, reads the chosen entry.</summary>
     public Task<Proposed> ProposeAsync(Change? change, Deadline deadline) => Submit(new(change, deadline));
 
     Task<Proposed> IProposer.ProposeAsync(Key key, Change? change, Deadline deadline) =>
@@ -60,6 +60,9 @@ public sealed class KeyProposer : IProposer, IDisposable
     Task<Proposed> IProposer.StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
         Of(key).Submit(new(null, deadline) { Step = lockStep });
 
+    /// <summary>
+    /// Queues an operation at the proposer, or refuses it if this node lacks a vote, a majority or space.
+    /// </summary>
     /// <returns>The task of the call.</returns>
     internal Task<Proposed> Submit(ProposerCall call)
     {
@@ -83,7 +86,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     private KeyProposer Of(Key key) =>
         key == _key ? this : throw new ArgumentException($"This is the proposer of '{_key}'.", nameof(key));
 
-    /// <summary>Bytes of the entry it holds, for bounding many proposers.</summary>
+    /// <summary>The size of the entry that the proposer keeps in memory, for the cache's budget.</summary>
     public int HeldBytes
     {
         get
@@ -92,7 +95,10 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
     }
 
-    /// <summary>Waiting operations end by themselves, at their deadlines at the latest.</summary>
+    /// <summary>
+    /// Stops taking operations, and leaves the term to the key's next proposer. Waiting operations end by themselves,
+    /// at their deadlines at the latest.
+    /// </summary>
     public void Dispose()
     {
         lock (_gate)
@@ -112,7 +118,9 @@ public sealed class KeyProposer : IProposer, IDisposable
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
     }
 
-    /// <summary>Waits for a majority first: a call that was never sent fails with a known outcome.</summary>
+    /// <summary>
+    /// Queues a call once a majority is reachable. A call that was never sent fails with a known outcome.
+    /// </summary>
     private async Task EnqueueOnceReachedAsync(ProposerCall call)
     {
         if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
@@ -169,8 +177,9 @@ public sealed class KeyProposer : IProposer, IDisposable
     }
 
     /// <summary>
-    /// Called under the lock after each input of the proposer. Its effects are executed outside the lock and in order:
-    /// those of an answer that arrives meanwhile, even on the same thread, are only queued.
+    /// Sets the timer and picks the thread that executes effects, under the lock and after each input of the proposer.
+    /// Its effects are executed outside the lock and in order: those of an answer that arrives meanwhile, even on the
+    /// same thread, are only queued.
     /// </summary>
     /// <returns>Whether the caller must execute them.</returns>
     private bool QueueEffects()
@@ -220,7 +229,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
     }
 
-    /// <summary>An inquiry is repeated only once the last one has ended.</summary>
+    /// <summary>Tries to end the lock that blocks this key, unless the same inquiry is already running.</summary>
     private async Task InquireAsync(Effect.Inquire inquiry)
     {
         lock (_gate)
@@ -258,8 +267,9 @@ public sealed class KeyProposer : IProposer, IDisposable
         : null;
 
     /// <summary>
-    /// The timer is set later only when it fires, so a round rarely changes it. It may fire early, so that the timers
-    /// of many keys wake one thread together; then it is set for the rest of the time.
+    /// Sets the timer for the proposer's next timeout. The timer is postponed only when it fires, so a round rarely
+    /// changes it. It may fire early, so that the timers of many keys wake one thread together; then it is set for the
+    /// rest of the time.
     /// </summary>
     private void ArmTimer()
     {

@@ -17,12 +17,12 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     private volatile IKeyGrains? _grains;
     private ITimer? _timer;
 
-    /// <summary>Null while this node's silo is not active.</summary>
+    /// <summary>The key grains of this node's silo; null while the silo is not active.</summary>
     public IKeyGrains? Grains => _grains;
 
     public ProposerCache Cache => cache;
 
-    /// <summary>Null: large histories are not limited.</summary>
+    /// <summary>Limits concurrent writes of keys with large histories; null: no limit.</summary>
     internal HistoryBudget? Budget { get; init; }
 
     /// <summary>Fetches the row that a proposer reads first. Null: the proposer waits for the disk itself.</summary>
@@ -30,7 +30,7 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
 
     public void Attach(IKeyGrains grains) => _grains = grains;
 
-    /// <summary>Does nothing if the grains of a later silo were attached since.</summary>
+    /// <summary>Stops using the grains of a silo, unless those of a later silo were attached since.</summary>
     public void Detach(IKeyGrains grains)
     {
         if (Interlocked.CompareExchange(ref _grains, null, grains) == grains) cache.DetachAll();

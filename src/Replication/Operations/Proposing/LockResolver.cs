@@ -6,10 +6,16 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
-/// <summary>What an operation does about the lock of a transaction that it meets (rules R95 and R97).</summary>
+/// <summary>
+/// Resolves the transaction lock that an operation meets, by reading the holder's slot: the system key that has its
+/// commit record (rules R95 and R97).
+/// </summary>
 internal static class LockResolver
 {
-    /// <summary>Between two quorum reads of a slot, in milliseconds: usually its accept is in flight.</summary>
+    /// <summary>
+    /// Milliseconds between quorum reads of a commit record on which the replicas disagree. Usually its accept is still
+    /// in flight.
+    /// </summary>
     private static readonly int[] Pauses = [2, 8];
 
     /// <summary>
@@ -66,8 +72,9 @@ internal static class LockResolver
         Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision));
 
     /// <summary>
-    /// The operations that meet the locks of one execution share the next read of its slot: it may have a thousand
-    /// keys, and a record of megabytes. A read that is already under way could be too old (rule R97).
+    /// Reads the slot that holds an execution's commit record. The operations that meet the locks of one execution
+    /// share the next read of its slot: it may have a thousand keys, and a record of megabytes. A read that is already
+    /// under way could be too old (rule R97).
     /// </summary>
     private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution,
         Deadline deadline)
@@ -84,6 +91,7 @@ internal static class LockResolver
         return await reader.Task;
     }
 
+    /// <summary>Reads a slot from a majority. Proposing is the last resort, because it disturbs the commit.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     private static async Task<SlotState?> ReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
     {

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// <summary>Reads the history policies when this node's copy is not enough (rule R132).</summary>
 internal static class PolicyRounds
 {
-    /// <summary>The change with the policy of its key (rule R131).</summary>
+    /// <summary>Returns the change with the history policy of its key attached (rule R131).</summary>
     /// <returns>Null if no majority answered in time.</returns>
     public static ValueTask<Change?> WithPolicyAsync(
         this ClusterContext cluster, Key key, Change change, Deadline deadline)
@@ -19,7 +19,7 @@ internal static class PolicyRounds
             await cluster.GetPoliciesAsync(deadline) is { } read ? Covered(cluster, read, key, change) : null;
     }
 
-    /// <summary>Policies that include all whose change was acknowledged before this call.</summary>
+    /// <summary>Gets the history policies, including every edit that was acknowledged before this call.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     public static async ValueTask<PolicyTable?> GetPoliciesAsync(this ClusterContext cluster, Deadline deadline)
     {
@@ -30,7 +30,7 @@ internal static class PolicyRounds
         return cluster.Policies.Current ?? await cluster.ReadPoliciesAsync(deadline);
     }
 
-    /// <summary>Reads them linearizably. All callers that wait share the next read.</summary>
+    /// <summary>Reads the policies linearizably. All callers that wait share the next read.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     public static async Task<PolicyTable?> ReadPoliciesAsync(this ClusterContext cluster, Deadline deadline)
     {
@@ -42,7 +42,8 @@ internal static class PolicyRounds
     }
 
     /// <summary>
-    /// Called once a second, so that an idle node learns of new policies, and a busy one never waits.
+    /// Renews the lease on the policies, and reads them if a replica has newer ones. Called once a second, so that an
+    /// idle node learns of new policies, and a busy one never waits.
     /// </summary>
     public static void RefreshPolicies(this ClusterContext cluster)
     {
@@ -51,8 +52,8 @@ internal static class PolicyRounds
     }
 
     /// <summary>
-    /// A delete must free space on full disks, so there it keeps nothing (rule R135). A disk whose node is down for a
-    /// moment is not full.
+    /// Attaches the key's history policy to a change. A delete must free space on full disks, so there it keeps nothing
+    /// (rule R135). A disk whose node is down for a moment is not full.
     /// </summary>
     private static Change Covered(ClusterContext cluster, PolicyTable table, Key key, Change change)
     {

@@ -20,12 +20,18 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     /// <summary>The memory of an activation without its value. An entry without a grain is charged the same.</summary>
     public const int EntryBytes = 14 * 1024;
 
-    /// <summary>Every garbage collection copies the new grains: 256 would cost a tenth of a cold put.</summary>
+    /// <summary>
+    /// The most keys in the FIFO queue. It is short because every garbage collection copies the new grains: 256 would
+    /// add a tenth to the cost of a put of a cold key.
+    /// </summary>
     private readonly int _maxNewcomers = (int)Math.Clamp(capacity / EntryBytes / 16, 1, 64);
 
     private readonly GhostKeys _evicted = new((int)(capacity / EntryBytes));
 
-    /// <summary>It is short, or reads that are spread over a large store would keep activating grains.</summary>
+    /// <summary>
+    /// The keys without a grain that were recently read once. The list is short, or reads that are spread over a large
+    /// store would keep activating grains.
+    /// </summary>
     private readonly GhostKeys _usedOnce = new((int)Math.Max(256, capacity / EntryBytes / 8));
 
     private readonly ConcurrentDictionary<Key, ActiveKey> _activeKeys = new();
@@ -55,7 +61,7 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         }
     }
 
-    /// <summary>Does nothing if another activation has taken the entry over.</summary>
+    /// <summary>Ends an activation's hold on its entry, unless another activation has taken the entry over.</summary>
     public void Detach(ActiveKey activeKey, IKeyActivation grain)
     {
         lock (_gate)
@@ -68,7 +74,7 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         }
     }
 
-    /// <summary>A silo that is killed does not deactivate its grains.</summary>
+    /// <summary>Detaches all activations, because a silo that is killed does not deactivate its grains.</summary>
     internal void DetachAll()
     {
         foreach (var activeKey in _activeKeys.Values)
@@ -76,8 +82,8 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
                 Detach(activeKey, grain);
     }
 
-    /// <summary>The proposer of the key stays until the entry is returned.</summary>
-    /// <param name="keeps">It stays afterward too, although no grain holds it.</param>
+    /// <summary>Gets or creates the entry of a key, and keeps its proposer alive until <see cref="Return"/>.</summary>
+    /// <param name="keeps">Whether to cache the entry afterward, even if no grain holds it.</param>
     internal ActiveKey Rent(Key key, bool keeps)
     {
         lock (_gate)
@@ -101,10 +107,12 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
 
     /// <returns>Null unless the key's grain is active, and not about to end.</returns>
     internal ActiveKey? FindActive(Key key) =>
-        _activeKeys.TryGetValue(key, out var activeKey) && activeKey is { Grain: not null, Place: not null } ? activeKey : null;
+        _activeKeys.TryGetValue(key, out var activeKey) && activeKey is { Grain: not null, Place: not null }
+            ? activeKey
+            : null;
 
     /// <summary>Notes a read of a key without a grain. A race only costs a wrong guess.</summary>
-    /// <returns>Whether it had one a moment ago too, so that its grain is worth activating.</returns>
+    /// <returns>Whether the key was read a moment ago too, so that its grain is worth activating.</returns>
     internal bool IsUsedAgain(Key key)
     {
         var isRepeated = _usedOnce.TryRemove(key);

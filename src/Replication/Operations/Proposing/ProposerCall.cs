@@ -14,7 +14,7 @@ public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(c
 
     public Task<Proposed> Task => _done.Task;
 
-    /// <summary>The span that its rounds belong to; null without a sampled trace.</summary>
+    /// <summary>The span that the operation's rounds belong to; null without a sampled trace.</summary>
     internal TraceParent? Trace { get; private set; } = NodeTraces.Current;
 
     internal bool IsBegun => Volatile.Read(ref _isBegun) != 0;
@@ -22,7 +22,10 @@ public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(c
     internal int ValueBytes => ((Change?.Value ?? (Step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0)
         + (Change?.SavedHistory.Length ?? 0);
 
-    /// <summary>True only once: a grain that gets the call after the node has taken it back ignores it.</summary>
+    /// <summary>
+    /// Takes the right to submit this call. True only once: a grain that gets the call after the node has taken it back
+    /// ignores it.
+    /// </summary>
     internal bool TryBegin() => Interlocked.Exchange(ref _isBegun, 1) == 0;
 
     internal void EnterGrain(NodeId node)
@@ -40,6 +43,7 @@ public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(c
     internal void Fail(Exception bug) => _done.TrySetException(bug);
 }
 
+/// <summary>The result of an operation at a proposer.</summary>
 /// <param name="Entry">The chosen entry the proposer saw; null when there is no proof of one.</param>
 public readonly record struct Proposed(WriteResult Result, Entry? Entry)
 {

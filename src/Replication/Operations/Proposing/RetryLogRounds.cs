@@ -9,7 +9,10 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 internal static class RetryLogRounds
 {
-    /// <summary>A version that is not behind the entries, with notes of the retries if there is room.</summary>
+    /// <summary>
+    /// Gets a version of the retry log that is at least as new as the entries require, and has notes of the retries
+    /// among the changes if there is room.
+    /// </summary>
     /// <param name="route">How the log is written; null: by a proposer of this node.</param>
     /// <returns>Null if no majority answered in time.</returns>
     public static ValueTask<RetryLog?> GetRetryLogAsync(
@@ -28,7 +31,7 @@ internal static class RetryLogRounds
         return isEnough ? new(log) : new(WaitAsync(cluster, new([.. changes], epoch, route), deadline));
     }
 
-    /// <summary>The newest version; null if no majority answered in time.</summary>
+    /// <summary>Reads the newest version of the retry log; null if no majority answered in time.</summary>
     public static Task<RetryLog?> ReadRetryLogAsync(this ClusterContext cluster, Deadline deadline) =>
         WaitAsync(cluster, new([], cluster.Terms.Epoch), deadline);
 

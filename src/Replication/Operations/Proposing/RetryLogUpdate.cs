@@ -10,7 +10,9 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// <summary>Reads of a busy head before this node proposes, which takes the term from the head's owner.</summary>
     private const int PlainReads = 3;
 
-    /// <summary>A segment outlasts its newest note, whose time is rounded up to a second.</summary>
+    /// <summary>
+    /// The time to live of a segment. It outlasts its newest note, whose time is rounded up to a second.
+    /// </summary>
     private static readonly TimeSpan SegmentLife = TimeSpan.FromMilliseconds(RetryNote.Window + 1000);
 
     private readonly Deadline _deadline = cluster.Clock.Deadline;
@@ -18,6 +20,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// <summary>The segment that the head followed when this update last wrote; null before its first write.</summary>
     private long? _previous;
 
+    /// <summary>Reads and writes the log until it has the needed clear epoch, and all needed notes that fit.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     public async Task<RetryLog?> RunAsync()
     {
@@ -53,8 +56,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     }
 
     /// <summary>
-    /// Appends the notes, or begins a new head with them. If another node has just begun one, this node appends however
-    /// long that is, so that no node loses every turn.
+    /// Appends the notes, or begins a new head with them. If another node has just begun one, this node appends to it
+    /// even if it is long, so that no node loses every race.
     /// </summary>
     private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long clearedBy)
     {
@@ -107,7 +110,9 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         return log;
     }
 
-    /// <summary>A segment has only one possible value, so that of this node's replica needs no proof.</summary>
+    /// <summary>
+    /// Reads a segment. It has only one possible value, so a copy in this node's replica needs no majority.
+    /// </summary>
     private async Task<ProvenEntry?> SegmentAsync(Key key) =>
         await cluster.Replicas.Links[0].AskAsync(new Request.Read(key, ClearEpochs.OfSystemKeys, Ballot.None), cluster)
             is Reply.ReadAnswer { Entry: { IsTombstone: false } own }

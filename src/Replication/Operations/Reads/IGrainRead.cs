@@ -12,11 +12,11 @@ public interface IGrainRead
 
     internal TraceParent? Trace { get; }
 
-    /// <summary>Gets what this node's replica has accepted, before the grain waits for anything.</summary>
+    /// <summary>Receives what this node's replica has accepted, before the grain waits for anything.</summary>
     /// <returns>Whether the grain is to add the entry that its term has chosen.</returns>
     internal bool NeedsTerm(Reply.ReadAnswer seen);
 
-    /// <summary>Gets the grain's answer, once.</summary>
+    /// <summary>Receives the grain's answer, once.</summary>
     /// <param name="seen">The answer of this node's replica.</param>
     /// <param name="chosen">Null if it was not needed, or the grain has no term.</param>
     internal void Take(Reply seen, ChosenEntry? chosen);

@@ -7,6 +7,7 @@ namespace OrleansKv.Replication.Operations.Reads;
 /// <summary>Sends the same request to all replicas and waits for a majority of usable answers.</summary>
 internal static class Majority
 {
+    /// <summary>Sends a request to all voters, and collects answers until they form a quorum.</summary>
     /// <param name="pick">Returns the content of an answer; null if the answer does not count.</param>
     /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
     /// <returns>
@@ -51,7 +52,7 @@ internal static class Majority
     }
 
     /// <summary>
-    /// Whether a majority is in this clear epoch or a later one; the request moves replicas there. So a clear is
+    /// Moves the replicas to a clear epoch, and returns whether a majority is in it or in a later one. So a clear is
     /// complete before anything shows it, even if the node that started it is down.
     /// </summary>
     public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)

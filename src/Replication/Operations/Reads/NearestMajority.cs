@@ -26,6 +26,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
 
     public Quorum Quorum { get; } = cluster.Replicas.Quorum;
 
+    /// <summary>Asks the smallest majority, and the other voters if that one fails or is late.</summary>
     /// <returns>This replica's answer comes first. Null if no majority answers in time.</returns>
     public async Task<(NodeId From, T Answer)[]?> AskAsync()
     {
@@ -40,7 +41,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
         lock (_answers) return [.. _answers];
     }
 
-    /// <summary>Follows an <see cref="AskAsync"/> that has succeeded.</summary>
+    /// <summary>Asks the remaining voters too, after a successful <see cref="AskAsync"/>.</summary>
     /// <returns>Its answers, and those of the other voters that came in time.</returns>
     public async Task<(NodeId From, T Answer)[]> AskAllAsync()
     {

@@ -3,7 +3,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations.Reads;
 
-/// <summary>Walks the pages of several replicas side by side, as far as all of them have come.</summary>
+/// <summary>Walks the pages of several replicas in key order, up to the last key that all of them cover.</summary>
 internal sealed class PageMerge(IReadOnlyList<PeerReply.Page> pages, KeySelection keys)
 {
     private readonly int[] _next = new int[pages.Count];
@@ -11,7 +11,7 @@ internal sealed class PageMerge(IReadOnlyList<PeerReply.Page> pages, KeySelectio
     private readonly KeySpan _covered =
         pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
 
-    /// <summary>What is beyond the pages; null: nothing.</summary>
+    /// <summary>The part of the range that lies beyond the pages; null if they cover all of it.</summary>
     public KeySelection? Rest => keys.Beyond(_covered);
 
     public Key Key { get; private set; }

@@ -12,12 +12,12 @@ namespace OrleansKv.Replication.Operations.Reads;
 /// </summary>
 internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 {
-    /// <summary>A concurrent clear costs another read; more reads than this cannot be explained by clears.</summary>
+    /// <summary>The most clear epochs in which one read is tried. Each concurrent clear costs another try.</summary>
     private const int MaxEpochs = 8;
 
     /// <summary>
-    /// What a slow peer is taken to answer. If the others disagree, the key's proposer settles that sooner than the
-    /// slow peer would.
+    /// The reply that is counted for a slow peer, which is not asked. If the others disagree, the key's proposer
+    /// settles that sooner than the slow peer would.
     /// </summary>
     private static readonly Reply.Unreachable Avoided = new("The replica is much slower than the others.");
 
@@ -31,7 +31,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>The tally of the answers. It is also the lock of the fields below it.</summary>
     private readonly ReadTally _tally;
 
-    /// <summary>The node whose grain is to answer; null in a plain read, or after the hedge.</summary>
+    /// <summary>
+    /// The node whose grain is to answer; null in a plain read, or once the grain has taken too long.
+    /// </summary>
     private NodeId? _owner;
     private NodeSet _asked;
     private int _open;
@@ -68,6 +70,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>How many replicas are asked first. The new disks of a joint configuration may lack the key.</summary>
     private int FirstAsked => _quorum.IsJoint ? int.MaxValue : _quorum.Fewest;
 
+    /// <summary>Reads the chosen entry of a key from a majority.</summary>
     /// <param name="owner">Another node, whose grain is to answer if it is active; null: a plain read.</param>
     /// <returns>Null if the answers prove nothing: use the key's proposer.</returns>
     public static Task<ProvenEntry?> RunAsync(ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null)
@@ -92,7 +95,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         Settle();
     }
 
-    /// <summary>Counts the own grain's answer and asks the peers. The term is fetched while they answer.</summary>
+    /// <summary>
+    /// Counts the answer of this node's grain, and asks the peers. The grain asks its proposer meanwhile.
+    /// </summary>
     bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
     {
         if (Count(_cluster.Self, seen, null, isOfGrain: true)) return false;
@@ -111,6 +116,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         else if (!Count(owner, seen, chosen, isOfGrain: true)) Settle();
     }
 
+    /// <summary>Adds an answer to the tally, and ends the read if that decides it.</summary>
     /// <returns>Whether the read is over.</returns>
     private bool Count(NodeId from, Reply reply, ChosenEntry? chosen, bool isOfGrain)
     {
@@ -118,7 +124,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         {
             if (_isOver) return true;
             _asked = _asked.With(from);
-            _isByGrain = _isByGrain || isOfGrain;
+            _isByGrain |= isOfGrain;
             _tally.Add(from, reply);
             if (chosen is not null) _tally.Add(chosen);
             if (_tally.Verdict == ReadVerdict.Open) return false;
@@ -143,11 +149,14 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
                     Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>At most until the end of the round; at least a millisecond, the minimum of a timer.</summary>
+    /// <summary>Limits a timer's delay to the end of the round, and to at least one millisecond.</summary>
     private TimeSpan Wait(long milliseconds) =>
         TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _cluster.Clock.Until(_roundEnd))));
 
-    /// <summary>A read waits for no grain: the replica of an owner that has not answered is asked directly.</summary>
+    /// <summary>
+    /// Ends a read that has timed out, or asks all remaining replicas. If the owner's grain has not answered, its
+    /// replica is asked directly.
+    /// </summary>
     private void OnTimer()
     {
         bool isLate;
@@ -158,7 +167,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             if (!isLate) _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
             if (_owner is { } owner && !_isByGrain)
             {
-                _asked = _asked - NodeSet.Of(owner);
+                _asked -= NodeSet.Of(owner);
                 _owner = null;
             }
         }
@@ -226,8 +235,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         reply => ReceiveFromOwner(owner.Node, reply));
 
     /// <summary>
-    /// This node's replica first, because it is the nearest, and then the owner. Other reachable peers next, rotated by
-    /// key to share the load, and slow ones after those.
+    /// Picks the next replica to ask: this node's replica first, because it is the nearest, and then the owner. Other
+    /// reachable peers next, rotated by key to share the load, and slow ones after those.
     /// </summary>
     private IReplicaLink? NextLink()
     {
@@ -251,7 +260,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     }
 
     /// <summary>
-    /// One request has ended; if it was the last and nothing is decided, the other replicas are asked.
+    /// Notes that a request has ended; if it was the last and nothing is decided, the other replicas are asked.
     /// </summary>
     private void Settle()
     {
@@ -262,7 +271,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         AskAll();
     }
 
-    /// <summary>Called once, when the tally no longer changes. A read that a clear overtook is repeated.</summary>
+    /// <summary>
+    /// Completes the read with the tally's verdict, or repeats it if a clear overtook it. Called once.
+    /// </summary>
     private void End()
     {
         _timer?.Dispose();

@@ -53,8 +53,8 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     }
 
     /// <summary>
-    /// Rows of older clear epochs cannot be read, so the peer must have erased them. Its floor is asked for last: what
-    /// it erases meanwhile is in it.
+    /// Finds the highest revision that a peer knows and this replica may lack. Rows of older clear epochs cannot be
+    /// read, so the peer must have erased them. Its floor is asked for last: what it erases meanwhile is in it.
     /// </summary>
     private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, Deadline deadline)
     {

@@ -5,9 +5,10 @@ using OrleansKv.Replication.Operations.Proposing;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Sees a client's change through, although the node that proposes it fails (rules R68 to R70). Each dispatch carries a
-/// fence. If its outcome is unknown, this node closes the fence, finds out whether the change was applied, and only if
-/// it was not makes another dispatch.
+/// Sends a client's change to the owner of its key, and applies it at most once even if that owner fails (rules R68 to
+/// R70). Each dispatch carries a fence: the highest term that may apply it. If no outcome comes back, this node moves
+/// the key to a term above the fence, looks for the change's id, and dispatches again only if the change was not
+/// applied.
 /// </summary>
 internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners, OwnerClient ownerClient)
 {
@@ -17,13 +18,14 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// </summary>
     internal const long Reach = 1 << 16;
 
-    /// <summary>Milliseconds before a failed closing is tried again.</summary>
+    /// <summary>Milliseconds before another try at closing a fence through this node's own proposer.</summary>
     private const int Pause = 10;
 
     /// <summary>The highest reported ballot counter. It need not be exact: any one makes a safe fence.</summary>
     private long _counter;
     private ChangeRoute? _route;
 
+    /// <summary>Dispatches a change until it has an outcome, or its time is up.</summary>
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
@@ -71,8 +73,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     };
 
     /// <summary>
-    /// If a client's retry is forgotten, that may concern an attempt at another node (rule R60), or one that was
-    /// applied and has lost the value that it returned (rule R18).
+    /// Whether closing the fence can resolve an unknown outcome. If a client's retry is forgotten, that may concern an
+    /// attempt at another node (rule R60), or one that was applied and has lost the value that it returned (rule R18).
     /// </summary>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
         || (!change.IsRetry && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));

@@ -98,7 +98,7 @@ public sealed class KeyOwners
 /// <summary>Why this node, although it votes, may have to leave its keys to others.</summary>
 internal interface IAvailability
 {
-    /// <summary>The node is stopping, or its disk hangs.</summary>
+    /// <summary>Whether the node is stopping, or its disk hangs.</summary>
     bool IsYielding { get; }
 
     /// <summary>Whether the node's disk is new, and has not caught up yet.</summary>

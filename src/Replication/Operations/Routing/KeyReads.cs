@@ -17,7 +17,9 @@ namespace OrleansKv.Replication.Operations.Routing;
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
 {
-    /// <summary>A client's get.</summary>
+    /// <summary>
+    /// Serves a client's get: by a quorum read, or through the owner's proposer if the replicas disagree.
+    /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
         var read = await AskAsync(key, deadline).OffScheduler();
@@ -42,7 +44,9 @@ internal sealed class KeyReads(
             cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
 
-    /// <summary>The round of a get: the chosen entry, whatever its lock and its expiry; null without proof.</summary>
+    /// <summary>
+    /// Runs the quorum read of a get. Returns the chosen entry, even if locked or expired, or null if none is proven.
+    /// </summary>
     public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
     {
         if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline);
@@ -55,7 +59,10 @@ internal sealed class KeyReads(
         return read.Task;
     }
 
-    /// <summary>The second read of an idle key activates its grain, and does not wait for that.</summary>
+    /// <summary>
+    /// Finds the state of the key's grain. The second read of an idle key activates its grain, and does not wait for
+    /// that.
+    /// </summary>
     /// <returns>Null if the grain is not active.</returns>
     private ActiveKey? FindActive(IKeyGrains grains, Key key)
     {

@@ -22,6 +22,7 @@ internal sealed class OwnerClient(
     /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
     private const int StepPause = 10;
 
+    /// <summary>Dispatches a change once: to the given owner, or to a proposer of this node.</summary>
     public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
         if (owner == cluster.Self) return operations.ChangeAsync(key, change, deadline);
@@ -35,15 +36,20 @@ internal sealed class OwnerClient(
             : ChangeHereOrAtAsync(owner, key, change, deadline);
     }
 
-    /// <summary>Reads what a majority of the replicas could not prove: the key's proposer can.</summary>
+    /// <summary>
+    /// Reads a key through its owner's proposer, after a quorum read has found no majority that agrees.
+    /// </summary>
     public async Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
         await SendAsync(owners.OwnerOf(key), new PeerRequest.Forward(key, null, 0), deadline) is PeerReply.Shown shown
             ? shown.Result
             : await operations.ReadByProposingAsync(key, deadline);
 
-    /// <summary>Repeats a step of a transaction until it has a result, without the nodes that fail.</summary>
+    /// <summary>
+    /// Sends a lock, a release or a purge to the key's owner. Steps are idempotent, so one that fails is repeated at
+    /// the next owner.
+    /// </summary>
     /// <param name="step">Null: reads the chosen entry.</param>
-    /// <param name="isWanted">Null: always.</param>
+    /// <param name="isWanted">Whether another try is still of use; null: always.</param>
     public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline, Func<bool>? isWanted = null)
     {
         var failed = default(NodeSet);
@@ -73,7 +79,10 @@ internal sealed class OwnerClient(
             ? new(stepped.Result, stepped.Entry)
             : new(Silent(owner), null);
 
-    /// <summary>The key's row shows who should propose. If the disk takes too long, the owner does.</summary>
+    /// <summary>
+    /// Loads the key's row, which shows whether this node should propose the change itself. If the disk takes too long,
+    /// the change goes to the owner.
+    /// </summary>
     private async Task<WriteResult> FetchAndChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
     {
         if (await rows.FetchAsync(key, cluster.Clock, deadline.NotAfter(cluster.Clock.RoundEnd)))
@@ -97,7 +106,7 @@ internal sealed class OwnerClient(
     private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
         {
-            // Only a change that was never sent may be proposed here: the owner could apply it as well (rule R17).
+            // The change was never sent. If it had been, proposing it here could apply it twice (rule R17).
             null => await operations.ChangeAsync(key, change, deadline),
             PeerReply.Written written => written.Result,
             _ => Silent(owner),

@@ -15,7 +15,7 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int PingDrift = 500;
 
-    /// <summary>Calls back exactly once.</summary>
+    /// <summary>Carries out a forwarded change, lock step or read, and replies exactly once.</summary>
     public async Task AnswerAsync(PeerRequest.ForOwner request, Action<PeerReply> reply)
     {
         using var span = NodeTraces.Enter("owner", request.Trace, cluster.Self);

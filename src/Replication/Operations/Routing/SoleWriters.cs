@@ -12,13 +12,18 @@ internal sealed class SoleWriters(Replica replica)
     /// <summary>Changes in a row after which this node takes a key back from its owner.</summary>
     private const int Streak = 4;
 
-    /// <summary>The hop to an owner copies the value once more, and a prepare does not.</summary>
+    /// <summary>
+    /// The largest first value of a key that is forwarded to its owner. For a larger one, the extra copy costs more
+    /// than a prepare at this node.
+    /// </summary>
     private const int MaxForwardedBytes = 16 * 1024;
 
     /// <summary>A direct-mapped cache of this node's last changes of keys that another node proposes.</summary>
     private readonly LastChange?[] _last = new LastChange?[Limits.ActiveKeys];
 
-    /// <summary>Called once for each change.</summary>
+    /// <summary>
+    /// Whether this node should propose the change instead of forwarding it. Call it once for each change.
+    /// </summary>
     /// <param name="hasShareTerm">Whether the owner can probably claim the key (rules R57 and R127).</param>
     public bool ProposesItself(Key key, Change change, bool hasShareTerm)
     {
@@ -39,6 +44,8 @@ internal sealed class SoleWriters(Replica replica)
         return last is null || inARow >= Streak;
     }
 
-    /// <summary>With the ballot and the revision that the key had before it.</summary>
+    /// <summary>
+    /// This node's last change of a key, with the ballot and the revision that the key had before it.
+    /// </summary>
     private sealed record LastChange(Key Key, OperationId Id, Ballot Accepted, long Revision, int InARow);
 }

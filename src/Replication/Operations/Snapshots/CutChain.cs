@@ -12,17 +12,25 @@ namespace OrleansKv.Replication.Operations.Snapshots;
 internal sealed class CutChain(ClusterContext cluster, Replica replica)
 {
     /// <summary>
-    /// The fewest milliseconds between two holds. A cut between them succeeds only if nothing is written meanwhile.
+    /// The fewest milliseconds between two pauses of this replica's writes. A snapshot in between succeeds only if
+    /// nothing is written meanwhile.
     /// </summary>
     private const int HoldInterval = 1000;
 
-    /// <summary>On <see cref="OperationClock.Now"/>. For the thread of the writer.</summary>
+    /// <summary>
+    /// When writes may be paused again, on <see cref="OperationClock.Now"/>. Only the writer thread uses it.
+    /// </summary>
     private long _nextHold;
 
-    /// <summary>In milliseconds: so short that no peer is suspected, and no round times out.</summary>
+    /// <summary>
+    /// The longest pause of writes, in milliseconds: so short that no peer is suspected, and no round times out.
+    /// </summary>
     private int LongestHold => Math.Min(200, Math.Min(cluster.Timing.Suspicion, cluster.Timing.Round) / 5);
 
-    /// <summary>Replies exactly once. After a failure this replica keeps no snapshot.</summary>
+    /// <summary>
+    /// Takes this replica's snapshot, and passes the request on to the next replica. Replies exactly once. After a
+    /// failure this replica keeps no snapshot.
+    /// </summary>
     public void Answer(PeerRequest.Cut cut, Action<PeerReply> reply)
     {
         // The last one does not wait for the writer, which may be held for a cut that waits for the sender.

@@ -9,12 +9,15 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// Makes one page of a backup from the snapshots of a cut, and from nothing else (rules R82 to R85). Where they differ,
-/// one snapshot sends its entries; the others send ballots, and entries only where theirs are newer.
+/// Makes one page of a backup from the snapshots that a majority took at one instant, and from nothing else (rules R82
+/// to R85). Where they differ, one snapshot sends its entries; the others send ballots, and entries only where theirs
+/// are newer.
 /// </summary>
 internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet holders)
 {
-    /// <summary>In milliseconds: a new configuration closes all streams for a moment.</summary>
+    /// <summary>
+    /// Milliseconds before a peer is asked again: a new configuration closes all streams for a moment.
+    /// </summary>
     private const int RetryPause = 50;
 
     /// <summary>The nodes that hold a snapshot. This node comes first if it is one of them.</summary>
@@ -22,16 +25,19 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
 
     private readonly Deadline _deadline = cluster.Clock.Deadline;
 
-    /// <summary>The slots that locks have named. The page ends when they are large.</summary>
+    /// <summary>The commit records that were read to resolve locks. The page ends when they are large.</summary>
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
-    /// <summary>What the replicas said with their digests: they say it only once.</summary>
+    /// <summary>
+    /// Whether a replica reported client traffic with its digest. It is kept because each reports it once.
+    /// </summary>
     private bool _wasBusy;
 
     /// <summary>Why a page could not be read.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>Reads the next page of the backup.</summary>
     /// <param name="installs">Completes a clear that only some snapshots have, as a listing does (rule R63).</param>
     /// <returns>Null if a snapshot is lost.</returns>
     public async Task<MergedPage?> ReadAsync(KeySelection keys, int limit, bool installs)
@@ -57,7 +63,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
             _wasBusy || pages.Any(page => page.IsBusy));
     }
 
-    /// <summary>Rule R140: where all snapshots have the same digest, the rows of this node's are the page.</summary>
+    /// <summary>
+    /// Reads the page from this node's snapshot alone, if all snapshots have the same digest (rule R140).
+    /// </summary>
     /// <returns>Null if they have to be merged.</returns>
     private async Task<MergedPage?> TryReadBlockAsync(KeySelection keys, int limit)
     {
@@ -74,7 +82,10 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         return new(records, rest, blocks.Max(block => block.HighestRevision), Disputed: 0, _wasBusy);
     }
 
-    /// <summary>Rule R83: a lock is resolved by its slot as the same snapshots have it.</summary>
+    /// <summary>
+    /// Resolves a lock by the commit record in the same snapshots, so that the backup has all of a transaction or none
+    /// of it (rule R83).
+    /// </summary>
     /// <returns>Null if a snapshot is lost.</returns>
     private async Task<Entry?> ResolveAsync(Key key, Entry locked)
     {
@@ -110,7 +121,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         return await FetchAsync(ask, winners) ? new(pages, winners, rest, disputed) : null;
     }
 
-    /// <summary>Rule R82: the highest accepted ballot of the highest clear epoch, also that of a tombstone.</summary>
+    /// <summary>
+    /// Picks the row with the highest accepted ballot in the highest clear epoch, even a tombstone (rule R82).
+    /// </summary>
     /// <returns>The index of its snapshot; -1 if none has an entry.</returns>
     private static int Newest(Key key, PageRow[] rows, PeerReply.Page[] pages, long epoch, out bool isDisputed)
     {
@@ -155,7 +168,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         return true;
     }
 
-    /// <summary>The peers are asked first: this replica is read on the calling thread.</summary>
+    /// <summary>
+    /// Reads a page from every snapshot. The peers are asked first: this replica is read on the calling thread.
+    /// </summary>
     private async Task<PeerReply.Page[]?> AskAllAsync(PeerRequest.Page ask)
     {
         var others = _nodes.Skip(1).Select(node => AskAsync(node, ask)).ToArray();
@@ -163,7 +178,10 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         return pages.Contains(null) ? null : [.. pages.Select(page => page!)];
     }
 
-    /// <summary>No other replica can stand in for it (rule R84).</summary>
+    /// <summary>
+    /// Reads a page of one node's snapshot. Retries until the deadline, because no other replica can stand in for it
+    /// (rule R84).
+    /// </summary>
     private async Task<PeerReply.Page?> AskAsync(NodeId node, PeerRequest.Page ask)
     {
         while (true)
@@ -185,13 +203,16 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         return null;
     }
 
+    /// <summary>The newest row of a key among the snapshots.</summary>
     /// <param name="From">The index of its snapshot.</param>
     private readonly record struct Winner(PageRow Row, int From);
 
+    /// <summary>The pages of all snapshots, with the newest row of each key.</summary>
     /// <param name="Winners">The keys that have a value or a lock.</param>
     private sealed record Merged(PeerReply.Page[] Pages, List<Winner> Winners, KeySelection? Rest, int Disputed);
 }
 
+/// <summary>One page of a backup.</summary>
 /// <param name="Rest">What the page has not covered; null: nothing.</param>
 /// <param name="IsBusy">A replica of the cut has served clients since the previous page.</param>
 internal sealed record MergedPage(

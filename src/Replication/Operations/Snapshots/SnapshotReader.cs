@@ -8,15 +8,17 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// Serves a backup of one instant: makes the cut, and reads it page by page. All that it knows of a backup is in the
-/// cursor, so the pages may be requested at any node.
+/// Serves a backup of one instant: has a majority take snapshots together (a cut), and reads them page by page. All
+/// that it knows of a backup is in the cursor, so the pages may be requested at any node.
 /// </summary>
 internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 {
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
-    /// <summary>In milliseconds: a page that took longer has waited, and not worked.</summary>
+    /// <summary>
+    /// The longest pause between two pages, in milliseconds. A page that took longer was mostly waiting.
+    /// </summary>
     private const int LongestYield = 200;
 
     private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
@@ -54,7 +56,9 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         cluster.Node.HasVote
         && (cluster.Replicas.ReachesMajority || await cluster.Replicas.AwaitMajorityAsync(cluster.Clock.Deadline));
 
-    /// <summary>A cursor comes from a client: it can only narrow what the prefix allows.</summary>
+    /// <summary>
+    /// The keys that remain to be read. A cursor comes from a client: it can only narrow what the prefix allows.
+    /// </summary>
     private static KeySelection SelectionOf(string prefix, SnapshotCursor cursor)
     {
         if (prefix == "" && cursor.InApplications) prefix = Applications.Prefix;
@@ -68,10 +72,13 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         : prefix == "" && !cursor.InApplications ? cursor with { InApplications = true, From = "" }
         : null;
 
-    /// <summary>While there are clients, a backup works at most half of the time.</summary>
+    /// <summary>
+    /// Pauses for as long as the last page took, so that a backup leaves half of the time to clients.
+    /// </summary>
     private Task YieldAsync(TimeSpan worked) => Task.Delay(
         TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time);
 
+    /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)
     {
@@ -105,7 +112,10 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         return (null, problem);
     }
 
-    /// <summary>A replica that misses this drops its snapshot when it has been unused for a while.</summary>
+    /// <summary>
+    /// Tells the replicas to drop their snapshots. A replica that misses this drops its snapshot when it has been
+    /// unused for a while.
+    /// </summary>
     private void Release(long cut, NodeSet nodes)
     {
         foreach (var link in cluster.Replicas.Links.Where(link => nodes.Contains(link.Node)))

@@ -7,8 +7,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Runs the transactions that this node receives (docs/internals/protocol/transactions.md), and executes each one
-/// again until it is not aborted.
+/// Runs the transactions that this node receives (docs/internals/protocol/transactions.md), and repeats those that are
+/// aborted.
 /// </summary>
 internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations,
@@ -23,12 +23,13 @@ internal sealed class Coordinator(
 
     public SlotPool Slots { get; } = new(cluster, ownerClient, proposers);
 
-    /// <summary>The transactions that have their turn or wait for it.</summary>
+    /// <summary>The number of transactions that are running under locks, or queued for them.</summary>
     public int Queued => Queue.Count;
 
     private TransactionQueue Queue =>
         _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, ExecuteAsync, OutOfTime), null) ?? _queue;
 
+    /// <summary>Runs a transaction, or finds the result of its earlier attempt.</summary>
     /// <param name="deadline">One more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
     {
@@ -49,6 +50,7 @@ internal sealed class Coordinator(
             cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
+    /// <summary>Records the retries among the requests in the retry log, or returns why that failed.</summary>
     /// <returns>Null once the retries among them are in the retry log (rule R104).</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
     {
@@ -94,7 +96,8 @@ internal sealed class Coordinator(
         return await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
     }
 
-    /// <returns>Null if it has turned out to be outdated: then it should not keep the keys from others.</returns>
+    /// <summary>Queues a transaction to run under locks.</summary>
+    /// <returns>Null if its comparisons will probably fail: it should then read without blocking others.</returns>
     private Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, Deadline deadline) => IsOutdated(plan)
         ? Task.FromResult<WriteResult?>(null)
         : Queue.RunAsync(new(plan, stamp, deadline)
@@ -129,7 +132,10 @@ internal sealed class Coordinator(
 
     private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
 
-    /// <summary>A guess that saves locks on contended keys. A row that is not in memory is not contended.</summary>
+    /// <summary>
+    /// Guesses from this node's replica whether a compared revision is already outdated, which saves locks on contended
+    /// keys. A row that is not in memory is not contended.
+    /// </summary>
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
         !replica.Rows.IsCold(plan.Keys[index]) && replica.TryReadRow(plan.Keys[index], out var row)
             ? row?.Entry?.Revision ?? 0

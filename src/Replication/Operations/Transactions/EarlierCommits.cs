@@ -7,10 +7,12 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// <summary>Finds out whether another request with the id of a transaction has committed (rule R102).</summary>
 internal static class EarlierCommits
 {
-    /// <summary>Prepares the decision of a transaction on the entries that it has locked or read.</summary>
+    /// <summary>Looks for an earlier attempt of a transaction in the entries that it has locked or read.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
-    /// <param name="states">Of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
-    /// <returns>Its result if it must not be decided; and the stamp as the retry log knows it.</returns>
+    /// <param name="states">The states of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
+    /// <returns>
+    /// A result if the transaction must not run, otherwise null; and the stamp after its lookup in the retry log.
+    /// </returns>
     public static async ValueTask<(WriteResult? Earlier, Change Stamp)> FindAsync(
         ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states,
         Deadline deadline)

@@ -6,17 +6,19 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Decides the members of a group in order, each on what the earlier ones leave, and collects their writes in one
-/// record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
+/// Decides the transactions of a group commit in order, each on what the earlier ones leave, and collects their writes
+/// in one record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
 /// </summary>
 /// <param name="locked">The entry of each key of the group.</param>
 internal sealed class GroupDecision(
     ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
 {
-    /// <summary>The encoded writes of the first member that has any, while no other has.</summary>
+    /// <summary>
+    /// The encoded commit record while at most one transaction has writes; null if it must be encoded again.
+    /// </summary>
     private Value? _record = SlotState.Empty;
 
-    /// <summary>The record is at most this long.</summary>
+    /// <summary>An upper bound for the size of the commit record.</summary>
     private int _bytes;
 
     /// <summary>The members that were decided. Their decisions count once the record is committed.</summary>
@@ -29,6 +31,7 @@ internal sealed class GroupDecision(
     /// <summary>Milliseconds for all decisions: others abort an execution that holds its locks for too long.</summary>
     private long Budget => cluster.Timing.Suspicion / 10;
 
+    /// <summary>Decides as many of the transactions as the time budget allows.</summary>
     /// <param name="extended">The plan of the only member with its further keys; null: there are none.</param>
     public async ValueTask RunAsync(TransactionPlan? extended)
     {
@@ -52,6 +55,7 @@ internal sealed class GroupDecision(
         }
     }
 
+    /// <summary>Decides one transaction and adds its writes to the record, or leaves it for the next group.</summary>
     /// <returns>Its result, if that does not depend on the commit.</returns>
     private async ValueTask<WriteResult?> DecideAsync(GroupMember member, TransactionPlan plan)
     {
@@ -78,7 +82,7 @@ internal sealed class GroupDecision(
         if (writes.Count > 0)
         {
             _record = Writes.Count == 0 ? record : null;
-            _bytes = _bytes + record.Bytes.Length;
+            _bytes += record.Bytes.Length;
         }
         foreach (var (key, write) in writes)
             Writes[key] = Writes.TryGetValue(key, out var last) ? Joined(last, write) : write;
@@ -88,13 +92,14 @@ internal sealed class GroupDecision(
         return null;
     }
 
-    /// <summary>What a decision needs of the key after the writes so far. It has only the last of their ids.</summary>
+    /// <summary>The key's entry after the group's writes so far. Of their ids, it has only the last.</summary>
     private Entry Current(Key key, Entry entry) => Writes.TryGetValue(key, out var write)
         ? new(entry.Epoch, write.Change.Revision, write.Value, write.ExpiresAt, entry.Since, [write.Change])
         : entry;
 
     /// <summary>
-    /// The history of a locked key cannot change, so its policy is the one that the release will meet.
+    /// The history policy to record with the write of a key. The history of a locked key cannot change, so its policy
+    /// is the one that the release will meet.
     /// </summary>
     /// <returns>Null if the key has no history, and gets none.</returns>
     private HistoryRule? PolicyOf(Key key)

@@ -19,7 +19,7 @@ internal sealed class GroupExecution(
     private Entry[] _entries = new Entry[group.Keys.Count];
     private Task<Proposed>[] _locks = new Task<Proposed>[group.Keys.Count];
 
-    /// <summary>Completes when it holds all locks, with null, or with why it gives up.</summary>
+    /// <summary>Completes with null when all locks are held, or with the reason why the execution gives up.</summary>
     private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private int _missing = group.Keys.Count;
@@ -30,7 +30,8 @@ internal sealed class GroupExecution(
     private TransactionPlan First => group.Members[0].Plan;
 
     /// <summary>
-    /// The members that have no result afterward were not applied, and another execution may succeed.
+    /// Locks the keys, decides the transactions and commits them. Those that have neither a result nor an outcome
+    /// afterward were not applied, and may run again.
     /// </summary>
     public async Task RunAsync(Deadline deadline)
     {
@@ -71,7 +72,10 @@ internal sealed class GroupExecution(
                 member.Outcome = result;
     }
 
-    /// <summary>In a group, the cause may be the key or the deadline of another member (rule R114).</summary>
+    /// <summary>
+    /// Fails the transactions that a failed lock concerns. The others run again, because the cause may be the key or
+    /// the deadline of another member (rule R114).
+    /// </summary>
     private void Fail(Setback setback)
     {
         _end = setback.End;
@@ -85,7 +89,10 @@ internal sealed class GroupExecution(
             else member.IsAlone |= failure is WriteResult.TooLong;
     }
 
-    /// <summary>The first locks are kept, so all are still held together when it decides.</summary>
+    /// <summary>
+    /// Locks the further keys that the first entries call for. The first locks are kept, so all are held together when
+    /// the transaction is decided.
+    /// </summary>
     private Task<Setback?> LockMoreAsync(TransactionPlan extended, Deadline deadline)
     {
         var held = group.Keys.Count;
@@ -117,7 +124,10 @@ internal sealed class GroupExecution(
         return proposed with { Entry = null };
     }
 
-    /// <summary>Whatever became of the lock, the transaction is not applied.</summary>
+    /// <summary>
+    /// Turns the result of a failed lock into that of the transaction, which is not applied even if the lock's outcome
+    /// is unknown. Null: try again.
+    /// </summary>
     private static WriteResult? FailureOf(WriteResult locking) => locking switch
     {
         WriteResult.Unknown(var reason) => new WriteResult.NotApplied(reason),
@@ -126,7 +136,8 @@ internal sealed class GroupExecution(
     };
 
     /// <summary>
-    /// Commits the slot, even without writes: only the slot proves that all locks were held together (rule R91).
+    /// Stores the commit record and begins to release the keys. Even without writes the record is needed, because only
+    /// it proves that all locks were held together (rule R91).
     /// </summary>
     private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
@@ -148,7 +159,10 @@ internal sealed class GroupExecution(
         return TransactionRules.Done;
     }
 
-    /// <summary>This node never commits the execution, so its keys need not wait for the abort.</summary>
+    /// <summary>
+    /// Aborts the execution and releases its keys, in parallel. That is safe because this node will never commit it
+    /// (rule R93).
+    /// </summary>
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
@@ -156,14 +170,20 @@ internal sealed class GroupExecution(
             .Revision);
     }
 
-    /// <summary>The record must stay in the slot until its keys are released (rule R94).</summary>
+    /// <summary>
+    /// Releases the keys, and then frees the slot of the commit record. Reusing it sooner could lose committed writes
+    /// (rule R94).
+    /// </summary>
     private async Task FinishAsync(Dictionary<Key, LockedWrite> writes, long revision) =>
         slots.GiveBack(slot, (await ReleaseAllAsync(writes)).All(isReleased => isReleased) ? revision : 0);
 
     private Task<bool[]> ReleaseAllAsync(Dictionary<Key, LockedWrite> writes) =>
         Task.WhenAll(group.Keys.Select((key, i) => ReleaseAsync(key, _locks[i], writes.GetValueOrDefault(key))));
 
-    /// <summary>A release withdraws a lock that waits. One that it has overtaken is released once more.</summary>
+    /// <summary>
+    /// Releases one key, which also cancels a waiting lock request. If the release overtook that request, it is sent
+    /// once more.
+    /// </summary>
     private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)
     {
         var isUnderWay = !locking.IsCompleted;
@@ -177,6 +197,7 @@ internal sealed class GroupExecution(
         return released.Result is WriteResult.Committed;
     }
 
+    /// <summary>Why an execution did not get all its locks.</summary>
     /// <param name="Result">The result of the transaction; null: another execution follows.</param>
     /// <param name="Key">The key that could not be locked, if that is the cause.</param>
     private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);

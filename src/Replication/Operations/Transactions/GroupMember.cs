@@ -4,14 +4,14 @@ namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
 /// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
-/// null if it has turned out to be outdated: then it should not keep the keys from others.
+/// null if its comparisons will probably fail: it should then read without blocking others.
 /// </summary>
 internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)
     : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public TransactionPlan Plan => plan;
 
-    /// <summary>Has the id and the times of the transaction.</summary>
+    /// <summary>A change that only carries the id and the times of the transaction, for recognizing retries.</summary>
     public Change Stamp => stamp;
 
     public Deadline Deadline => deadline;

@@ -12,11 +12,15 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
 /// these values between the two (rule R101).
 /// </summary>
-internal sealed class InstantRead(ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
+internal sealed class InstantRead(
+    ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
 {
-    /// <summary>Comparisons before it gives up; the second get of one is the first of the next.</summary>
+    /// <summary>
+    /// How many pairs of reads are compared at most. The second read of a pair is the first of the next.
+    /// </summary>
     private const int Tries = 2;
 
+    /// <summary>Tries to decide a transaction without locks.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
     /// <param name="first">The states from which the further keys of the plan were named.</param>
     /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
@@ -51,7 +55,9 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
         return null;
     }
 
-    /// <summary>The entries of one instant show an earlier request with its id just as locked ones do.</summary>
+    /// <summary>
+    /// Decides the transaction on the entries of one instant. They reveal an earlier attempt just as locked entries do.
+    /// </summary>
     private async Task<WriteResult?> DecideAsync(
         TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states, Deadline deadline)
     {
@@ -70,16 +76,19 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
 
     private static Entry[] EntriesOf(ProvenEntry[] read) => Array.ConvertAll(read, EarlierAttempts.EntryOf);
 
-    /// <summary>No entry, twice, proves nothing if a tombstone could have been erased in between.</summary>
+    /// <summary>
+    /// Whether two reads prove that no key changed between them. They must be close together, or an absent key could
+    /// have been written, deleted and erased in between.
+    /// </summary>
     /// <param name="elapsed">Milliseconds since the first get began.</param>
     internal static bool IsOneInstant(KeyState[] before, KeyState[] after, long elapsed, long grace) =>
         elapsed < grace / 2 && before.Zip(after).All(pair => pair.First.Version == pair.Second.Version);
 
     /// <summary>
-    /// One round for all keys: a majority with the ballot of this replica proves its entry (rule R20).
+    /// Reads all keys in one round. An entry of this replica is chosen if a majority has its ballot (rule R20).
     /// </summary>
     /// <param name="known">The rows that earlier rounds have read: a ballot names one entry.</param>
-    /// <returns>For each key null if that is no proof; null if the values are too large.</returns>
+    /// <returns>The entries, with null for each that is not proven; null if the values are too large.</returns>
     private async Task<ProvenEntry?[]?> ProveTogetherAsync(
         TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
     {
@@ -111,6 +120,7 @@ internal sealed class InstantRead(ClusterContext cluster, Replica replica, Owner
         return true;
     }
 
+    /// <summary>Reads the entry that this node's replica accepted under a ballot.</summary>
     /// <returns>Null if this replica no longer has that ballot.</returns>
     private ProvenEntry? ReadRow(Key key, Ballot accepted, long epoch) =>
         accepted.IsNone ? new(null) { Epoch = epoch }

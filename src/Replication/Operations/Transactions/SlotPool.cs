@@ -7,7 +7,8 @@ using OrleansKv.Replication.Operations.Routing;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// The slots of this node (rules R91, R92 and R94).
+/// Lends this node's slots to its transactions. A slot is a system key that holds a commit record: one compare-and-set
+/// on it commits or aborts an execution (rules R91, R92 and R94).
 /// </summary>
 internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, IProposer proposers)
 {
@@ -19,17 +20,18 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     private readonly Turns<int> _turns = new(SlotExecution.Slots, cluster.Time);
 
     /// <summary>
-    /// The last one is taken first, so that few are in use and their terms are held. Revision 0: what it holds is not
-    /// known.
+    /// The free slots. The last one is taken first, so that few are in use and their terms are held. Revision 0: what
+    /// it holds is not known.
     /// </summary>
     private readonly List<SlotExecution> _free =
     [
         .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0)),
     ];
 
-    /// <summary>The executions that have a slot or wait for one.</summary>
+    /// <summary>The number of executions that have a slot or wait for one.</summary>
     public int Users => _turns.Count;
 
+    /// <summary>Waits for a free slot, and first cleans it up if its content is not known.</summary>
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
     public async ValueTask<SlotLease?> TakeAsync(Deadline deadline)
     {
@@ -47,6 +49,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         return null;
     }
 
+    /// <summary>Returns a slot to the pool.</summary>
     /// <param name="revision">The revision of the slot, if all keys of its record are released; otherwise 0.</param>
     public void GiveBack(SlotLease lease, long revision)
     {
@@ -91,6 +94,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         else turn.Dispose();
     }
 
+    /// <summary>Waits until a slot is free.</summary>
     /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
     private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
     {
@@ -101,8 +105,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     }
 
     /// <summary>
-    /// Releases the keys of the slot's record, then aborts at its revision: a commit of an earlier process may still be
-    /// on its way. It is safe at any time and at any node.
+    /// Makes a slot ready for use. Releases the keys of the slot's record, then aborts at its revision: a commit of an
+    /// earlier process may still be on its way. It is safe at any time and at any node.
     /// </summary>
     /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
     private async Task<long> AdoptAsync(SlotExecution slot, Deadline deadline)
@@ -115,7 +119,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
             // The record may be the only copy of committed writes, so they are applied before it is replaced (R94).
             var state = SlotState.Of(entry);
             var last = slot with { Revision = entry.Revision - 1 };
-            var releases = state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
+            var releases =
+                state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
             abort = entry.IsTombstone
                 ? FirstOpening() // the last one had an unknown outcome, and no revision matches a key without a value
@@ -133,5 +138,5 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
 }
 
-/// <summary>A slot that one execution has to itself.</summary>
+/// <summary>An execution's exclusive use of the key that will hold its commit record.</summary>
 internal sealed record SlotLease(SlotExecution Execution, IDisposable Turn);

@@ -14,15 +14,18 @@ internal sealed class TransactionGroup
 
     public IReadOnlyList<Key> Keys => _writers.Keys;
 
-    /// <summary>After a commit: completes when its keys are released, or that has failed.</summary>
+    /// <summary>Completes when the keys are released after a commit, or when that has failed.</summary>
     public Task Released { get; set; } = Task.CompletedTask;
 
-    /// <summary>Whether it runs alone at its node, on other keys than the last one did (rule R128).</summary>
+    /// <summary>
+    /// Whether the group runs alone at its node, on other keys than the last one did. Its releases are then not urgent
+    /// (rule R128).
+    /// </summary>
     public bool IsIsolated { get; init; }
 
     public int IndexOf(Key key) => _writers.IndexOf(key);
 
-    /// <summary>The lock of a key. The group is as old as its oldest member.</summary>
+    /// <summary>Creates the lock for one of the keys, with the priority of the group's oldest transaction.</summary>
     public KeyLock LockOf(int index, SlotExecution execution) =>
         new(execution, Members[0].Stamp.LastSentBy.Milliseconds) { Span = Math.Max(1, _writers.GetAt(index).Value) };
 
@@ -41,7 +44,7 @@ internal sealed class TransactionGroup
         return true;
     }
 
-    /// <summary>Adds the further keys of its only member.</summary>
+    /// <summary>Adds the keys that the group's only transaction locks in its second round.</summary>
     public void Extend(TransactionPlan extended)
     {
         foreach (var key in extended.Keys) _writers.TryAdd(key, 1);

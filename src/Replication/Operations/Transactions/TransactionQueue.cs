@@ -15,7 +15,10 @@ internal sealed class TransactionQueue(
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Oldest first. The budgets of the engine bound it. Guarded by the lock, like the two sets.</summary>
+    /// <summary>
+    /// The waiting transactions, oldest first. The engine's limits on requests bound the list. Guarded by the lock,
+    /// like the two sets.
+    /// </summary>
     private readonly List<GroupMember> _waiting = [];
 
     /// <summary>The keys of the running groups.</summary>
@@ -28,7 +31,7 @@ internal sealed class TransactionQueue(
     private IReadOnlyList<Key> _lastKeys = [];
     private int _count;
 
-    /// <summary>The transactions that run or wait.</summary>
+    /// <summary>The number of transactions that run or wait.</summary>
     public int Count => Volatile.Read(ref _count);
 
     public async Task<WriteResult?> RunAsync(GroupMember member)
@@ -94,6 +97,7 @@ internal sealed class TransactionQueue(
         lock (_gate) return committed > 1 && _waiting.Count < Limits.BatchChanges;
     }
 
+    /// <summary>Frees the keys of a group, and starts the groups that can now be formed.</summary>
     /// <param name="unfinished">
     /// The unfinished members of the group that has ended; null: a deadline has passed.
     /// </param>
@@ -128,7 +132,10 @@ internal sealed class TransactionQueue(
         return groups;
     }
 
-    /// <summary>One that shares no key with them joins a group too, or later ones could join neither.</summary>
+    /// <summary>
+    /// Puts a transaction into one of the new groups, or into its own. It joins a group even without a common key,
+    /// because a later transaction that overlaps two groups could join neither.
+    /// </summary>
     private static bool TryPlace(GroupMember member, List<TransactionGroup> groups)
     {
         var sharing = groups.FindAll(group => member.Plan.Keys.Any(key => group.IndexOf(key) >= 0));

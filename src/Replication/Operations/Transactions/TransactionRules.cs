@@ -3,13 +3,14 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
-/// <summary>What a transaction makes of the entries that it has locked or read. No I/O.</summary>
+/// <summary>Derives a transaction's input, its writes and the result of its retries from entries. No I/O.</summary>
 public static class TransactionRules
 {
     public static readonly WriteResult Done = new WriteResult.Committed(0, false);
 
     /// <summary>
-    /// Up to so many bytes in all, every written key keeps the receipt: a busy key soon drops its own.
+    /// The total size up to which every written key keeps a copy of the transaction's results for a retry. Several
+    /// copies help because a busy key soon drops its own.
     /// </summary>
     private const int SharedReceiptBytes = 4096;
 
@@ -79,7 +80,8 @@ public static class TransactionRules
     }
 
     /// <summary>
-    /// The record of the transaction. If the receipt does not fit into it, a retry ends as forgotten.
+    /// Builds the writes for the commit record, with the results that a retry will get. If those do not fit into the
+    /// record, a retry ends as forgotten.
     /// </summary>
     /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
     internal static Dictionary<Key, LockedWrite> Writes(
