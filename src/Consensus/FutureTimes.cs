@@ -13,7 +13,7 @@ internal static class FutureTimes
 
     public static long LatestOf(Entry entry) => Math.Max(entry.SinceTime, entry.Applied.LatestTime);
 
-    /// <summary>Returns the entry with its future times replaced by the earliest safe time.</summary>
+    /// <summary>Returns the entry with its future times lowered, except that of its newest id.</summary>
     /// <param name="now">
     /// The latest time of the store, read after the entry was adopted. No clock has been ahead of it for minutes.
     /// </param>

@@ -15,7 +15,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     private const byte OtherType = 1;
     private const byte FirstUsualType = 2;
 
-    /// <summary>The most bytes that precede the value of a revision: its kind, three numbers and two lengths.</summary>
+    /// <summary>The most bytes that the kind, the three numbers and the two lengths of a revision take.</summary>
     private const int LongestHead = 40;
 
     private static readonly string[] UsualTypes = [Value.Json, Value.PlainText, Value.Binary];

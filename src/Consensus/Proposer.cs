@@ -29,7 +29,7 @@ public sealed class Proposer(
     private int _steps;
     private Tally _tally = new(terms.Quorum);
 
-    /// <summary>How many replicas have answered that they did not store this round's request.</summary>
+    /// <summary>How many replicas have refused this round's request, or were not sent it.</summary>
     private int _refusals;
 
     /// <summary>Whether a replica has refused this round because of a clear.</summary>
@@ -281,7 +281,10 @@ public sealed class Proposer(
         return !_tally.IsComplete;
     }
 
-    /// <summary>Whether a reply says that the replica has not stored the accept, and will not.</summary>
+    /// <summary>
+    /// Whether the replica refused the request, or was not sent it. After a clear, it may still have stored an earlier
+    /// copy of that request.
+    /// </summary>
     internal static bool IsRefusal(Reply reply) =>
         reply is Reply.Rejected or Reply.StaleEpoch or Reply.Unreachable { WasSent: false };
 

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Operations.Reads;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Changes and reads single keys at this node, once routing has chosen it. A proposer knows neither the clocks nor
+/// Changes and reads single keys at this node, whichever node owns them. A proposer stamps no times and reads no
 /// other keys, so this class supplies the time, the history policy and the retry log, and deletes an expired value
 /// before anything builds on it.
 /// </summary>

@@ -51,7 +51,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
                 (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
 
-            // Only a fence report proves that the dispatch was not applied and never will be (rule R68).
+            // Another dispatch follows only a fence report: this one was not applied, and never will be (rule R68).
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
             if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
