@@ -5,28 +5,30 @@ namespace OrleansKv;
 /// <summary>The store of one node, as the engine uses it and the replica provides it.</summary>
 public interface INodeStore : IKeyValueStore
 {
+    /// <summary>Applies one change of a key, with a deadline.</summary>
     /// <param name="deadline">
-    /// By the clock of this node, if there is one: the change is not proposed after it, or after the operation timeout.
+    /// The time by this node's clock after which the change is no longer proposed, or none. The operation timeout
+    /// applies in any case.
     /// </param>
     ValueTask<WriteResult> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Records the retries of a batch in one write, which spares each of them a wait of its own (rule R104). It only
-    /// saves time: a retry that it leaves out is recorded when it is carried out.
+    /// Records all retried changes of a batch in the retry log with one write, instead of one each (rule R104). This is
+    /// only an optimization: a retry that is left out is recorded when it runs.
     /// </summary>
     ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
 
     /// <summary>How long a deleted key is kept at least, with the ids of its last changes: timing.grace.</summary>
     TimeSpan Grace => TimeSpan.MaxValue;
 
-    /// <summary>Null if this store keeps no histories.</summary>
+    /// <summary>Access to the histories of keys; null if this store keeps none.</summary>
     IHistoryStore? Histories => null;
 
-    /// <summary>Strictly serializable.</summary>
-    /// <param name="deadline">As for a change.</param>
+    /// <summary>Runs a strictly serializable transaction.</summary>
+    /// <param name="deadline">The time by this node's clock at which to give up, or none.</param>
     /// <returns>
-    /// Committed without a value: the last decision has taken effect. Committed with one: an earlier request with this
-    /// id has, and the value is its receipt. Otherwise as for a change; TooLong if it exceeds a limit.
+    /// Committed without a value if the plan's last decision took effect. Committed with a value, the stored result, if
+    /// an earlier request with this id did. TooLong if a limit is exceeded; otherwise the same failures as a change.
     /// </returns>
     ValueTask<WriteResult> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
 
@@ -35,7 +37,9 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken);
 
-    /// <summary>A clear that may be retried at any node: it deletes what was written until the epoch ended.</summary>
+    /// <summary>
+    /// Deletes the keys written up to the end of a clear epoch. Safe to retry at any node: later writes survive.
+    /// </summary>
     ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
 
     /// <summary>
@@ -46,8 +50,8 @@ public interface INodeStore : IKeyValueStore
     ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// One step of raising the revision floor. After the last one, a key that has had no value since the first begins
-    /// above the floor. No value is changed, and every step may be retried.
+    /// Runs one step of raising the lower bound for the revisions of new keys. After the last step, a key that has had
+    /// no value since the first step begins above that bound. No value changes, and every step may be retried.
     /// </summary>
     /// <param name="prefix">The stored keys for which that holds; empty: all ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>

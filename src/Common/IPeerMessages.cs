@@ -10,6 +10,7 @@ public interface IPeerMessages
     /// <returns>The answers by node, without those that do not listen or fell silent.</returns>
     Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message);
 
+    /// <summary>Registers the handler that answers the messages of other nodes.</summary>
     /// <param name="answer">Called on the thread of a stream, so it must not block. An answer is not empty.</param>
     void Listen(Func<byte[], Task<byte[]>> answer);
 }

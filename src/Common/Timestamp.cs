@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv;
 
-/// <summary>A time with a zone as programs write it: RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go, Java.</summary>
+/// <summary>
+/// Parses a time with a zone, as written by RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go or Java.
+/// </summary>
 public static partial class Timestamp
 {
     private const int FractionDigits = 7;
@@ -38,7 +40,9 @@ public static partial class Timestamp
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
     private static partial Regex Pattern();
 
-    /// <summary>It stands for "never" in databases and in .NET, so it needs no zone.</summary>
+    /// <summary>
+    /// Matches the date 9999-12-31, which means "never" in databases and in .NET, and so needs no zone.
+    /// </summary>
     [GeneratedRegex(@"^9999-12-31([Tt ][\d:.]+)?$", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
     private static partial Regex LastDay();
 }

@@ -1,29 +1,31 @@
 namespace OrleansKv;
 
-/// <summary>A transaction as the store carries it out: its keys, and what it makes of their states.</summary>
+/// <summary>
+/// A transaction as the store runs it: its keys, and a function that computes updates from their states.
+/// </summary>
 /// <param name="Keys">Distinct, at least one; all ordinary, or all of applications.</param>
-/// <param name="MayWrite">The indexes of those that a decision may update. None: nothing is locked or written.</param>
+/// <param name="MayWrite">The indexes of the keys that may be updated. If empty, nothing is locked or written.</param>
 /// <param name="Decide">
-/// Gets the state of each key, all of one instant, and the time from which a time to live counts. It may be called
-/// again with newer states, so it must have no effects. Others wait for it: after a second they abort it.
+/// Computes the updates from a consistent view of the keys, and the time from which a time to live counts. It may be
+/// called again with newer states, so it must have no side effects. Operations that wait for these keys abort the
+/// transaction after a second.
 /// </param>
 public sealed record TransactionPlan(
     IReadOnlyList<Key> Keys, IReadOnlySet<int> MayWrite,
     Func<IReadOnlyList<KeyState>, UnixTime, ValueTask<TransactionDecision>> Decide)
 {
     public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(
-        "A transaction may write at most 4 MiB of values, or 1 MiB with its keys until all nodes run 0.5: split it. "
-        + "Nothing was changed.");
+        "A transaction may write at most 4 MiB of values: split it. Nothing was changed.");
 
     /// <summary>
-    /// Has the id of the transaction, and of a client's request also its fingerprint and the age of a retry. Nothing
-    /// else in it counts.
+    /// A placeholder change that carries only the transaction's id and, for a client's request, its fingerprint and the
+    /// time since the first attempt.
     /// </summary>
     public Change Identity { get; init; } = new(default, null, default);
 
     /// <summary>
-    /// The identities of requests that share the transaction, and whose retries the decision recognizes by itself, from
-    /// <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
+    /// The ids of several client requests that are combined in this transaction. The decision function must recognize
+    /// their retries itself, from <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
     /// </summary>
     public IReadOnlyList<Change> Requests { get; init; } = [];
 
@@ -31,25 +33,28 @@ public sealed record TransactionPlan(
     public bool MayBeRetried => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
 
     /// <summary>
-    /// Whether no earlier attempt has committed, given the indexes of the keys that definitely were not written by one.
-    /// Null: only if that holds for all keys.
+    /// Decides, for a retry, that no earlier attempt has committed. Its argument tells whether the key at an index was
+    /// definitely not written by such an attempt. If null, that must be true of every key in <see cref="MayWrite"/>.
     /// </summary>
     public Func<Func<int, bool>, bool>? IsRuledOut { get; init; }
 
-    /// <summary>Makes one receipt of those that the keys still have, at least one; null if a part is missing.</summary>
+    /// <summary>
+    /// Rebuilds the stored result of an earlier attempt from the parts that its keys still hold (at least one). The
+    /// function returns null if a part is missing.
+    /// </summary>
     public Func<IReadOnlyList<Value>, Value?> JoinReceipts { get; init; } = receipts => receipts[0];
 
     /// <summary>
-    /// Names further keys from the states of the first, which stay locked. They may be written, and their states follow
-    /// the others in the decision. It may be called again. Only for a plan that may write.
+    /// Chooses additional keys from the states of the initial keys, which stay locked. The additional keys may be
+    /// written, and the decision gets their states last. May be called repeatedly. Only for a plan that may write.
     /// </summary>
     public Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>>? MoreKeys { get; init; }
 
     public Sharing Sharing { get; init; }
 
     /// <summary>
-    /// Guesses that the decision will write nothing, from the revisions that this node's replica has for the indexes of
-    /// the keys. Then the keys are read before they are locked. Not together with <see cref="MoreKeys"/>.
+    /// Predicts that the transaction will write nothing, given this node's local revision for each key index. If so,
+    /// the keys are first read without locks. Cannot be combined with <see cref="MoreKeys"/>.
     /// </summary>
     public Func<Func<int, long>, bool>? IsOutdated { get; init; }
 
@@ -63,30 +68,34 @@ public sealed record TransactionPlan(
     public long MaxLockedBytes => Math.Min(MaxReadBytes, int.MaxValue) + (8 * Limits.ValueBytes);
 }
 
-/// <summary>How a transaction gets along with others that want its keys.</summary>
+/// <summary>How a transaction behaves when other transactions need the same keys.</summary>
 public enum Sharing
 {
-    /// <summary>It joins a group, and is tried until its deadline.</summary>
+    /// <summary>The transaction may run in a group with others, and is retried until its deadline.</summary>
     Usual,
 
     /// <summary>The transaction's decision takes long, so it joins no group.</summary>
     Alone,
 
     /// <summary>
-    /// Its caller can do without it: it waits for no group, is tried once, and never locks just to read.
+    /// The caller has a fallback, so the transaction waits for no group, is tried once, and never locks just to read.
     /// </summary>
     Optional,
 }
 
-/// <summary>A key as a transaction finds it. An overdue value has expired.</summary>
+/// <summary>The state of a key as a transaction sees it. A value past its expiry counts as absent.</summary>
 /// <param name="Value">Null if it has none.</param>
 /// <param name="Revision">An update gives the key the next one.</param>
 public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
-    /// <summary>What the last change of a key without a value has left for a retry, until the key is erased.</summary>
+    /// <summary>
+    /// The result that the last change stored in this key's tombstone, to answer a retry until the key is erased.
+    /// </summary>
     public Value? Receipt { get; init; }
 
-    /// <summary>The <see cref="TransactionPlan.Requests"/> whose receipt may have been cleared or erased.</summary>
+    /// <summary>
+    /// The ids of those <see cref="TransactionPlan.Requests"/> whose stored result may have been cleared or erased.
+    /// </summary>
     public IReadOnlyList<OperationId> MayHaveLost { get; init; } = [];
 
     /// <summary>The key as a get shows it; null if it has no value.</summary>
@@ -96,24 +105,28 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
 }
 
 /// <summary>
-/// Differs after every change of a key, also after a deletion or a clear. For a key that was never written this holds
-/// only for half of timing.grace: after that, a later deletion may have been erased.
+/// A version that differs after every change of a key, including a deletion or a clear. For a key that was never
+/// written this holds only for half of timing.grace: after that, a later deletion may have been erased.
 /// </summary>
 /// <param name="Revision">0: no change of the key is known.</param>
 public readonly record struct KeyVersion(long Epoch, long Revision);
 
+/// <summary>The writes that a transaction has decided on.</summary>
 /// <param name="Updates">At most one for each key.</param>
-/// <param name="Receipt">What a retry of the request gets, if it has a fingerprint and there are updates.</param>
+/// <param name="Receipt">
+/// The result to store for a retry. Used only if the request has a fingerprint and there are updates.
+/// </param>
 public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
 {
     public static readonly TransactionDecision None = new([]);
 }
 
+/// <summary>A transaction's write of one key.</summary>
 /// <param name="Index">The index of the key in the plan.</param>
 /// <param name="Value">Null: the key is deleted.</param>
 public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
 {
-    /// <summary>Kept by this key alone, in place of the receipt of the decision.</summary>
+    /// <summary>A result that this key stores for retries, instead of the result of the whole transaction.</summary>
     public Value? Receipt { get; init; }
 
     /// <summary>A getdel or a take has removed the value, so the key drops its history (rule R135).</summary>

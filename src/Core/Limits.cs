@@ -21,7 +21,9 @@ public static class Limits
     /// <summary>History policies in a cluster: every change is compared with their prefixes.</summary>
     public const int HistoryPolicies = 256;
 
-    /// <summary>How long a deleted key keeps its history if its policy names no age: it is erased in the end.</summary>
+    /// <summary>
+    /// How long a deleted key keeps its history if its policy sets no age, so that it is erased eventually.
+    /// </summary>
     public static readonly TimeSpan DeletedHistoryAge = TimeSpan.FromDays(30);
 
     /// <summary>
@@ -30,21 +32,30 @@ public static class Limits
     /// </summary>
     public const int AppliedChanges = 16;
 
-    /// <summary>Changes in one accept: no more than one entry keeps ids (rule R13).</summary>
+    /// <summary>
+    /// The most changes in one Paxos accept. The entry must keep the ids of all of them, to recognize their retries
+    /// (rule R13).
+    /// </summary>
     public const int BatchChanges = AppliedChanges;
 
     /// <summary>
-    /// Keys in an ordinary transaction: each is locked and released by an accept of its own. Nodes of 0.4 take no more.
+    /// The most keys in an ordinary transaction. Each key takes one Paxos accept to lock and one to release. Nodes of
+    /// 0.4 accept no larger transactions.
     /// </summary>
     public const int TransactionKeys = 128;
 
-    /// <summary>Keys in any transaction. Those above <see cref="TransactionKeys"/> take turns at their node.</summary>
+    /// <summary>
+    /// The most keys in any transaction. Transactions with more than <see cref="TransactionKeys"/> keys take turns at
+    /// their node.
+    /// </summary>
     public const int LargeTransactionKeys = 1000;
 
     /// <summary>Bytes of the values that one transaction writes: they are committed as one record.</summary>
     public const int TransactionBytes = 4 * ValueBytes;
 
-    /// <summary>Longest such record, in bytes: the values, the longest keys and media types, and their ids.</summary>
+    /// <summary>
+    /// Longest commit record of a transaction, in bytes: the values, the longest keys and media types, and their ids.
+    /// </summary>
     internal const int RecordBytes = 6 * ValueBytes;
 
     /// <summary>Operations waiting at the proposer of one key; the next one is refused as not applied.</summary>
@@ -64,23 +75,28 @@ public static class Limits
     public const int ReplicaQueue = 65_536;
 
     /// <summary>
-    /// Bytes of entries waiting for the writer of one replica: values differ in size by a factor of a thousand.
+    /// The most bytes that may wait for the writer of one replica. A count alone would not bound memory, because values
+    /// differ in size by a factor of a thousand.
     /// </summary>
     public const long ReplicaQueueBytes = 128 * 1024 * 1024;
 
-    /// <summary>Bytes of entries that one commit stays below: bounds the time to the first answer.</summary>
+    /// <summary>
+    /// Upper bound on the bytes of entries in one disk commit, which limits how long its first request waits.
+    /// </summary>
     public const long CommitBytes = 16 * 1024 * 1024;
 
-    /// <summary>Bytes that the keys in use take at a node whose caches are not configured.</summary>
+    /// <summary>
+    /// The default memory budget, in bytes, for the proposers and values of the keys in use at a node.
+    /// </summary>
     public const long IdleProposerBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Parked terms of evicted proposers: resuming one saves a prepare. Each takes about 30 bytes. The newest half is
-    /// kept, the rest as long as there is room.
+    /// The most promised ballots that a node remembers for evicted proposers, so that the next write of such a key can
+    /// skip the prepare round. Each takes about 30 bytes. The newest half is kept, the rest as long as there is room.
     /// </summary>
     public const int ParkedTerms = 1_000_000;
 
-    /// <summary>Keys of which a node without grains remembers whether it was their only writer.</summary>
+    /// <summary>The number of keys for which a node without grains tracks whether it is their only writer.</summary>
     public const int ActiveKeys = 4096;
 
     /// <summary>Requests waiting for the answers of one peer; the next one counts as not delivered.</summary>
@@ -93,8 +109,7 @@ public static class Limits
     public const int FrameBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Longest frame on a peer stream, in bytes, if its last page ends with the longest record in place of the longest
-    /// value.
+    /// Longest frame on a peer stream, in bytes, including the largest commit record of a transaction.
     /// </summary>
     internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
@@ -105,14 +120,17 @@ public static class Limits
     public const long PeerReplyBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Open connections on the peer port: a node uses two or three. Then the one that has been idle longest is closed.
+    /// The most open connections on the peer port; beyond that, the longest idle one is closed. A peer uses two or
+    /// three.
     /// </summary>
     public const int PeerConnections = 256;
 
     /// <summary>Keys in one page of a listing.</summary>
     public const int PageKeys = 1000;
 
-    /// <summary>Bytes of values after which a page of a listing ends: a page of the largest would be 1 GiB.</summary>
+    /// <summary>
+    /// Bytes of values after which a page of a listing ends. Without this limit, a page could reach 1 GiB.
+    /// </summary>
     public const int PageBytes = 4 * 1024 * 1024;
 
     /// <summary>
@@ -126,8 +144,8 @@ public static class Limits
     internal const int DefaultWatchers = 10 * Watchers;
 
     /// <summary>
-    /// Highest revision floor that a clear may set: JSON readers that use doubles still see every revision exactly
-    /// up to there, and more changes follow than any key will have.
+    /// The highest lower bound for future revisions that a clear may set. JSON readers that use doubles are exact up to
+    /// this number, and it leaves room for more changes than any key will have.
     /// </summary>
     public const long RevisionFloor = 1L << 53;
 
@@ -137,18 +155,23 @@ public static class Limits
     public const int LastConfiguration = 1 << 30;
 
     /// <summary>
-    /// Configurations that a node may have missed: 500 replaced disks. A forged hello with a higher epoch than that
-    /// would leave no epoch for the next replacement.
+    /// The most voter configurations that a node may have missed, enough for 500 replaced disks. Without this limit, a
+    /// forged peer message could raise the epoch so high that no disk could be replaced again.
     /// </summary>
     public const int MissedConfigurations = 1000;
 
     /// <summary>Voters in one configuration.</summary>
     public const int Voters = 7;
 
-    /// <summary>Highest boot number: 32 bits count the starts of a disk, the others its joining epoch (R44).</summary>
+    /// <summary>
+    /// Highest boot number of a disk. In a ballot, 32 bits count the disk's starts, and the higher bits hold the
+    /// configuration epoch in which it joined (rule R44).
+    /// </summary>
     public const long LastBoot = (1L << 48) - 1;
 
-    /// <summary>Highest change number: a million a second for two thousand years.</summary>
+    /// <summary>
+    /// Highest sequence number of a replica's stored changes: a million a second for two thousand years.
+    /// </summary>
     public const long LastChange = (1L << 56) - 1;
 
     /// <summary>

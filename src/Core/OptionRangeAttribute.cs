@@ -16,7 +16,7 @@ public sealed class OptionRangeAttribute(double minimum, double maximum, string 
     /// <summary>The largest value.</summary>
     public double Maximum => maximum;
 
-    /// <summary>What one of the option is, in the plural: "seconds", "bytes".</summary>
+    /// <summary>The unit of the option, in the plural: "seconds", "bytes".</summary>
     public string Unit => unit;
 
     /// <summary>What 0 means, if it is allowed below the range, such as "no limit".</summary>

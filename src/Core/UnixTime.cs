@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>A time of day as the store keeps it: whole milliseconds since 1970, in UTC.</summary>
+/// <summary>A point in time, in whole milliseconds since 1970 in UTC.</summary>
 /// <param name="Milliseconds">0 is <see cref="None"/>.</param>
 public readonly record struct UnixTime(long Milliseconds)
 {
@@ -13,7 +13,7 @@ public readonly record struct UnixTime(long Milliseconds)
     /// <summary>The time as a date; null for <see cref="None"/>.</summary>
     internal DateTimeOffset? Date => IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Milliseconds);
 
-    /// <summary>The time so much later, rounded up to a millisecond.</summary>
+    /// <summary>Adds a duration, rounded up to whole milliseconds.</summary>
     public UnixTime Add(TimeSpan duration) => new(Milliseconds + duration.WholeMilliseconds());
 }
 
@@ -22,11 +22,13 @@ internal static class Durations
 {
     private const long Longest = long.MaxValue / TimeSpan.TicksPerMillisecond;
 
-    /// <summary>Rounded up, so that a short duration does not become none.</summary>
+    /// <summary>
+    /// Converts to milliseconds, rounding up so that a short duration does not become 0, which means none.
+    /// </summary>
     public static long WholeMilliseconds(this TimeSpan duration) =>
         (duration.Ticks / TimeSpan.TicksPerMillisecond) + (duration.Ticks % TimeSpan.TicksPerMillisecond > 0 ? 1 : 0);
 
-    /// <summary>Any number from outside: what no <see cref="TimeSpan"/> can hold becomes the longest one.</summary>
+    /// <summary>Converts untrusted milliseconds to a <see cref="TimeSpan"/>, clamping them to its range.</summary>
     public static TimeSpan FromMilliseconds(long milliseconds) =>
         TimeSpan.FromMilliseconds(Math.Clamp(milliseconds, -Longest, Longest));
 }

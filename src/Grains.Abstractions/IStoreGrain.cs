@@ -3,8 +3,8 @@ using Orleans.Concurrency;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// The whole store, served by the node at which the call arrives: one activation on each node. It takes a call to the
-/// grain of its key, and works around an owner that is down.
+/// The entry point to the whole store, with one activation on each node. It routes a call to the grain of its key, and
+/// fails over if the key's owner is down.
 /// </summary>
 /// <remarks>
 /// A call that is canceled ends with an <see cref="OperationCanceledException"/>; its change may have taken
@@ -36,7 +36,7 @@ public interface IStoreGrain : IGrainWithIntegerKey
 
     /// <summary>Stores a value under the next key of a sequence.</summary>
     /// <param name="put">The value, with its id and its time to live, and without a condition.</param>
-    /// <returns>If committed, its number is the position.</returns>
+    /// <returns>The result. If committed, <see cref="KeyWrite.Number"/> is the position in the sequence.</returns>
     [AlwaysInterleave]
     [Alias("Push")]
     Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken = default) =>
@@ -52,7 +52,9 @@ public interface IStoreGrain : IGrainWithIntegerKey
     [Alias("Clear")]
     Task<KeyWrite> ClearAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Reads what identifies a clear in all its attempts. Changes nothing.</summary>
+    /// <summary>
+    /// Reads the current clear epoch, which makes <see cref="ClearEpochAsync"/> safe to retry. Changes nothing.
+    /// </summary>
     /// <returns>If committed, its revision is the epoch to clear.</returns>
     [AlwaysInterleave]
     [Alias("BeginClear")]

@@ -6,6 +6,7 @@ namespace OrleansKv.Grains;
 [Alias("OrleansKv.Transactions")]
 internal interface ITransactionGrain : IGrainWithIntegerKey
 {
+    /// <summary>Runs a transaction.</summary>
     /// <exception cref="ArgumentException">It is not valid; nothing was changed.</exception>
     [AlwaysInterleave]
     [Alias("Transact")]
@@ -13,7 +14,7 @@ internal interface ITransactionGrain : IGrainWithIntegerKey
 }
 
 /// <summary>A transaction in the form sent between processes.</summary>
-/// <param name="If">Only the conditions of their changes count.</param>
+/// <param name="If">The comparisons. Only the key and the condition of each step are used.</param>
 /// <param name="Age">For a retry after a lost answer, the time since the first attempt was sent.</param>
 [GenerateSerializer, Immutable, Alias("OrleansKv.Transaction")]
 internal sealed record TransactionCall(
@@ -21,6 +22,7 @@ internal sealed record TransactionCall(
     [property: Id(2)] TransactionStep[] Else, [property: Id(3)] string? IdempotencyKey,
     [property: Id(4)] TimeSpan Age = default);
 
+/// <summary>One comparison or operation of a transaction.</summary>
 /// <param name="Change">Null for a get. Its id is not used.</param>
 [GenerateSerializer, Immutable, Alias("OrleansKv.TransactionStep")]
 internal sealed record TransactionStep([property: Id(0)] string Key, [property: Id(1)] KeyChange? Change)
@@ -37,6 +39,8 @@ internal sealed record TransactionReply(
     [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,
     [property: Id(3)] int? RefusedAt);
 
-/// <summary>One of the two; neither for a get in the reply to a retry.</summary>
+/// <summary>
+/// The result of one operation of a transaction: a read or a write. Both are null for a get in the reply to a retry.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.StepResult")]
 internal sealed record StepResult([property: Id(0)] KeyRead? Read, [property: Id(1)] KeyWrite? Written);

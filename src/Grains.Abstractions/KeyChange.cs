@@ -21,7 +21,7 @@ public sealed class KeyChange
     /// <summary>A <see cref="ConditionKind"/>.</summary>
     [Id(4)] public byte Condition { get; init; }
 
-    /// <summary>The revision of a condition At; otherwise 0.</summary>
+    /// <summary>The revision that a compare-and-set expects; otherwise 0.</summary>
     [Id(5)] public long ConditionRevision { get; init; }
 
     /// <summary>Time of expiry in Unix milliseconds; 0: never.</summary>
@@ -31,8 +31,8 @@ public sealed class KeyChange
     [Id(7)] public uint Fingerprint { get; init; }
 
     /// <summary>
-    /// Unix milliseconds, by the clock of the node, after which it is no longer proposed. The node's operation timeout
-    /// applies if it ends sooner, or if this is 0.
+    /// The time after which the change is no longer proposed, in Unix milliseconds by the node's clock. The node's
+    /// operation timeout applies if it ends sooner, or if this is 0.
     /// </summary>
     [Id(8)] public long Deadline { get; init; }
 
@@ -42,7 +42,9 @@ public sealed class KeyChange
     /// <summary>The amount of an increment.</summary>
     [Id(10)] public long By { get; init; }
 
-    /// <summary>Milliseconds until the key expires, counted by the store; 0: the time of expiry is given.</summary>
+    /// <summary>
+    /// The time to live in milliseconds, counted by the store. If 0, <see cref="ExpiresAt"/> applies.
+    /// </summary>
     [Id(11)] public long Ttl { get; init; }
 
     /// <summary>
@@ -52,7 +54,9 @@ public sealed class KeyChange
     /// </summary>
     [Id(12)] public long Age { get; init; }
 
-    /// <summary>The tag of the condition, if it has one. An older node refuses such a condition.</summary>
+    /// <summary>
+    /// The text form of a condition on the value, such as "atLeast:30"; otherwise null. Older nodes refuse it.
+    /// </summary>
     [Id(13)] internal string? ConditionTag { get; init; }
 
     /// <summary>A copy of this change, marked as a retry.</summary>
@@ -93,6 +97,7 @@ public sealed class KeyChange
         Age = change.Age,
     };
 
+    /// <summary>Validates a received change and converts it to the form that the store uses.</summary>
     /// <exception cref="ArgumentException">
     /// A client sent a change that is not valid.
     /// </exception>

@@ -9,7 +9,7 @@ namespace OrleansKv.Grains;
 /// </remarks>
 public static class KeyGrainCalls
 {
-    /// <summary>Stores the text, whatever was there.</summary>
+    /// <summary>Stores the text, replacing any existing value.</summary>
     /// <returns>The revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -47,7 +47,7 @@ public static class KeyGrainCalls
         this IKeyGrain key, DateTimeOffset? expiresAt, CancellationToken cancellationToken = default) =>
         (await key.TryTouchAsync(expiresAt, cancellationToken)).EnsureFound(key.GetPrimaryKeyString());
 
-    /// <summary>Stores the text, whatever was there.</summary>
+    /// <summary>Stores the text, replacing any existing value, and returns the outcome.</summary>
     public static Task<KeyWrite> TrySetAsync(
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
         Checked(key).ChangeAsync(TextChanges.Set(value), cancellationToken).OrUnknown();

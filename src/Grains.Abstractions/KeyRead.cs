@@ -17,7 +17,7 @@ public enum ReadKind
 [GenerateSerializer, Immutable, Alias("OrleansKv.Read")]
 public sealed class KeyRead
 {
-    /// <summary>How it ended.</summary>
+    /// <summary>Whether the key was found, was absent, or could not be read.</summary>
     [Id(0)] public ReadKind Kind { get; init; }
 
     /// <summary>The value, if found.</summary>

@@ -39,7 +39,9 @@ public sealed class KeyWatch
     /// <summary>How long a node holds this call while nothing happens.</summary>
     internal TimeSpan Hold => Bounded(Wait);
 
-    /// <summary>When the call counts as lost. A node without a majority answers two seconds late.</summary>
+    /// <summary>
+    /// How long a client waits for this call. Allows for a node without a majority, which answers two seconds late.
+    /// </summary>
     internal TimeSpan Timeout => Hold + (2 * ShortestWait);
 
     /// <summary>Converts the request for the node.</summary>
@@ -58,16 +60,19 @@ public sealed class WatchPage
     /// <summary>The events in order; empty if nothing happened.</summary>
     [Id(0)] public KeyEvent[] Events { get; init; } = [];
 
-    /// <summary>The reason, if the token is not from this cluster.</summary>
+    /// <summary>Why the watch cannot be resumed, if its token is not from this cluster; otherwise null.</summary>
     [Id(1)] public string? Gone { get; init; }
 
     /// <summary>The reason, if the node cannot serve the watch now.</summary>
     [Id(2)] public string? Unavailable { get; init; }
 
-    /// <summary>Whether the events are those of histories. Nodes before 0.6 ignore the request for them.</summary>
+    /// <summary>Whether the node has honored <see cref="KeyWatch.History"/>. Nodes before 0.6 ignore it.</summary>
     [Id(3)] public bool History { get; init; }
 
-    /// <summary>Names what the node remembers of a watch that skips renewals; empty: nothing.</summary>
+    /// <summary>
+    /// Identifies the node's record of the values delivered last, which <see cref="KeyWatch.SkipRenewals"/> needs. Pass
+    /// it to the next call. Empty if there is no such record.
+    /// </summary>
     [Id(4)] public Guid Session { get; init; }
 
     /// <summary>The wait for the next call. A node with many watches asks for fewer, longer calls.</summary>

@@ -38,7 +38,7 @@ public enum WriteKind
 [GenerateSerializer, Immutable, Alias("OrleansKv.Write")]
 public sealed class KeyWrite
 {
-    /// <summary>How it ended.</summary>
+    /// <summary>The outcome of the change.</summary>
     [Id(0)] public WriteKind Kind { get; init; }
 
     /// <summary>The revision of a committed change; after a failed condition, the current revision or 0.</summary>
@@ -90,6 +90,7 @@ public sealed class KeyWrite
         ? new WriteResult.Committed(Revision, Created, Number) { Value = Bytes.ToValue(Value, ContentType) }
         : OutcomeTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
 
+    /// <summary>Throws unless the change was committed.</summary>
     /// <param name="key">For the message of an exception.</param>
     /// <returns>The revision.</returns>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>

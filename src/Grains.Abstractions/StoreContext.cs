@@ -4,8 +4,8 @@ using Orleans.Runtime;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// The request context of a call to the store. It has only the caller's trace, under the names that Orleans uses. The
-/// store has no types of the application, and Orleans closes a connection whose message it cannot read.
+/// Limits Orleans' request context to the trace headers for a call to the store. Other entries could have types of the
+/// application, which the store lacks, and Orleans closes a connection whose message it cannot read.
 /// </summary>
 internal static class StoreContext
 {
@@ -18,7 +18,10 @@ internal static class StoreContext
         ? trace
         : default;
 
-    /// <summary>Call it only in an async method: that method's caller then keeps its own context.</summary>
+    /// <summary>
+    /// Replaces the request context with the current trace alone. Call it only from an async method, so that the caller
+    /// of that method keeps its own context.
+    /// </summary>
     public static void Enter()
     {
         RequestContext.Clear();

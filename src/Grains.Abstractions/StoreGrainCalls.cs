@@ -16,7 +16,7 @@ public static class StoreGrainCalls
         return grains.GetGrain<IStoreGrain>(0);
     }
 
-    /// <summary>Stores the text, whatever was there.</summary>
+    /// <summary>Stores the text, replacing any existing value.</summary>
     /// <returns>The revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -55,7 +55,7 @@ public static class StoreGrainCalls
         CancellationToken cancellationToken = default) =>
         (await store.TryTouchAsync(key, expiresAt, cancellationToken)).EnsureFound(key);
 
-    /// <summary>Stores the text, whatever was there.</summary>
+    /// <summary>Stores the text, replacing any existing value, and returns the outcome.</summary>
     public static Task<KeyWrite> TrySetAsync(
         this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
         Checked(store, key).ChangeAsync(key, TextChanges.Set(value), cancellationToken).OrUnknown();

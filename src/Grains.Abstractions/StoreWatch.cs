@@ -31,7 +31,7 @@ public static class StoreWatch
     }
 
     /// <summary>
-    /// Watches the keys with a prefix, for callers that name the last argument as the first release did.
+    /// Watches the keys with a prefix. Kept for code that uses the first release's argument name, <c>cancellation</c>.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IAsyncEnumerable<KeyEvent> WatchAsync(
@@ -40,7 +40,10 @@ public static class StoreWatch
         in CancellationToken cancellation) =>
         store.WatchAsync(prefix, token, snapshot, withValues, cancellationToken: cancellation);
 
-    /// <summary>For each call to the store: a step without an event that says if it failed, then its events.</summary>
+    /// <summary>
+    /// Polls the store until canceled. For each poll, yields one item with its failure (null on success), and then one
+    /// item for each event.
+    /// </summary>
     /// <exception cref="NotSupportedException">The node has ignored the request for histories.</exception>
     internal static async IAsyncEnumerable<(KeyEvent? Event, string? Failure)> StepsAsync(
         IStoreGrain store, WatchQuery query, bool withValues,
@@ -86,13 +89,16 @@ public static class StoreWatch
         }
     }
 
-    /// <returns>Null if there was no answer. Nothing is lost: the token has not moved.</returns>
+    /// <summary>
+    /// Requests the next page; null if there was no answer. Retrying with the same token loses no event.
+    /// </summary>
     private static async Task<WatchPage?> TryAskAsync(
         IStoreGrain store, KeyWatch ask, CancellationToken cancellationToken)
     {
         try
         {
-            // Orleans' own timeout allows for the longest wait. The margin lets a filter of the call give up first.
+            // Orleans' own timeout is sized for the longest wait, so use a shorter one. The margin lets a call filter
+            // time out first.
 #pragma warning disable RS0030 // an extension of a grain reference has no services to take a clock from
             return await store.WatchAsync(ask, cancellationToken).WaitAsync(ask.Timeout + Margin, cancellationToken);
 #pragma warning restore RS0030

@@ -23,7 +23,10 @@ internal static class TextChanges
         return KeyChange.From(Change.Touch(NewId(), expiresAt?.ToUnixTimeMilliseconds() ?? 0));
     }
 
-    /// <summary>An Orleans client without the store's retries reports a lost call by an exception of its own.</summary>
+    /// <summary>
+    /// Turns the exception of a lost call into an unknown outcome. Orleans throws it in clients that were set up
+    /// without the store's retries.
+    /// </summary>
     public static async Task<KeyWrite> OrUnknown(this Task<KeyWrite> call)
     {
         try
@@ -50,7 +53,7 @@ internal static class TextChanges
         }
     }
 
-    /// <summary>A random id: a client has no start of its own.</summary>
+    /// <summary>Creates a random operation id. Unlike a node, a client has no allocator of ids.</summary>
     private static OperationId NewId() => OperationId.FromHash(
 #pragma warning disable RS0030 // must differ from the ids of every other client
         [.. Guid.NewGuid().ToByteArray(), .. Guid.NewGuid().ToByteArray()]);

@@ -9,7 +9,8 @@ namespace OrleansKv.Storage;
 /// </summary>
 public static class BackupEntries
 {
-    /// <param name="entry">Its lock has been resolved.</param>
+    /// <summary>Converts a replica's entry to the form that a backup stores.</summary>
+    /// <param name="entry">The entry, with any transaction lock already resolved.</param>
     /// <returns>Null for a deleted key that has no earlier revisions.</returns>
     public static BackupItem.Entry? ToBackup(this Entry entry, Key key)
     {
@@ -18,7 +19,10 @@ public static class BackupEntries
         return BackupItem.Entry.Of(key, entry.Value, entry.Revision, entry.ExpiresAt, history);
     }
 
-    /// <summary>A deleted key gets an id that no change has: a tombstone without ids stands for no entry.</summary>
+    /// <summary>
+    /// Converts a backup's entry to a replica's entry at the given revision. A deleted key gets a dummy operation id,
+    /// because a tombstone without ids would mean that the key was never written.
+    /// </summary>
     /// <exception cref="FormatException">Its history is damaged.</exception>
     internal static Entry ToEntry(this BackupItem.Entry saved, long epoch, long revision)
     {

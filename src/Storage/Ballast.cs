@@ -1,8 +1,8 @@
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// A part of the reserve, allocated in a file: other programs may fill the disk, but not use this space. It is released
-/// when the disk is full, so that the store can still write deletes and be opened.
+/// A file that occupies part of the store's reserve of disk space, so that other programs cannot use it. The file is
+/// deleted when the disk is full, so that the store can still be opened and write deletes.
 /// </summary>
 /// <remarks>
 /// A file system that cannot allocate space in advance has an empty file, which is of no use and does no harm.
@@ -16,7 +16,7 @@ internal sealed class Ballast(string folder, long bytes)
     private bool _isWhole; // a file of an earlier start may have been allocated for a smaller reserve
 
     /// <summary>Releases the file, or allocates it again, according to the free space.</summary>
-    /// <param name="surplus">Free bytes that neither the reserve nor a merge needs.</param>
+    /// <param name="surplus">Free bytes that neither the reserve nor a compaction needs.</param>
     /// <returns>Whether the free space has changed.</returns>
     public bool Adjust(long freeBytes, long surplus)
     {

@@ -3,7 +3,7 @@ namespace OrleansKv.Storage;
 /// <summary>The use of a disk, in bytes.</summary>
 public readonly record struct DiskUse(long StoreBytes, long FreeBytes, long DiskBytes)
 {
-    /// <summary>What the next compaction of new rows writes before it frees as much.</summary>
+    /// <summary>The temporary disk space that the next compaction of level 0 needs.</summary>
     internal long MergeBytes { get; init; }
 
     internal bool IsCompacting { get; init; }

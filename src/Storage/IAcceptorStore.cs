@@ -9,16 +9,19 @@ public interface IAcceptorStore : IRows, IDisposable
 {
     StoreIdentity Identity { get; }
 
-    /// <summary>Null if the store began empty.</summary>
+    /// <summary>The backup from which the store was loaded; null if it began empty.</summary>
     StoreOrigin? Origin => null;
 
-    /// <summary>Null until this disk has joined a cluster.</summary>
+    /// <summary>The cluster's voters as this disk has stored them; null until it has joined a cluster.</summary>
     ClusterConfiguration? Configuration { get; }
 
     /// <summary>The epoch of the configuration; 0 before the disk has joined a cluster.</summary>
     long ConfigurationEpoch => Configuration?.ConfigurationEpoch ?? 0;
 
-    /// <summary>What may be written to this disk, and to its peers (rule R59). It never falls.</summary>
+    /// <summary>
+    /// The feature level, which limits the formats written to this disk and sent to peers, so that all nodes can read
+    /// them (rule R59). It never decreases.
+    /// </summary>
     int Level { get; }
 
     /// <summary>
@@ -28,9 +31,8 @@ public interface IAcceptorStore : IRows, IDisposable
     long LastChange { get; }
 
     /// <summary>
-    /// Why this disk must never vote again, for the operator: a store that finds that it has lost something, at its
-    /// opening or later, says so here, or <see cref="StoreBatch.Loss"/> was committed. Null while it is whole. Durable:
-    /// it never becomes null again.
+    /// A message for the operator that says why this disk must never vote again; null while it is intact. Set when the
+    /// store finds that it has lost data, or by <see cref="StoreBatch.Loss"/>. Durable, and never reset.
     /// </summary>
     string? Loss { get; }
 
@@ -62,7 +64,9 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     long? ApplicationKeys => null;
 
-    /// <summary>Counts some more of the rows that were there at the start, or loads their ballots.</summary>
+    /// <summary>
+    /// Does one step of the background work after a start: counting existing rows, or loading their ballots.
+    /// </summary>
     /// <returns>False if nothing is left to do.</returns>
     bool CountKeys() => false;
 
@@ -96,8 +100,9 @@ public interface IAcceptorStore : IRows, IDisposable
     bool IsKnownToHold(Key key, Ballot accepted, long epoch);
 
     /// <summary>
-    /// <see cref="Read"/>, for an accept in the next commit. If the register is known to be overwritable and to hold
-    /// this ballot and clear epoch, a stand-in may save a read of the disk (rule R67). For the thread that commits.
+    /// Reads a register that an accept in the next commit will overwrite. If it is known to hold a value under this
+    /// ballot and clear epoch, with no later promise, a placeholder may be returned to save a disk read (rule R67).
+    /// Only for the thread that commits.
     /// </summary>
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 
@@ -106,8 +111,13 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     Register? ReadOnce(Key key) => Read(key);
 
-    /// <summary><see cref="ReadOnce"/>, for an accept in the next commit. For the thread that commits.</summary>
-    /// <param name="isSorted">The keys that follow are just above this one, and most of them are absent too.</param>
+    /// <summary>
+    /// Reads, without caching, a register that the next commit may replace with a peer's copy. Only for the thread that
+    /// commits.
+    /// </summary>
+    /// <param name="isSorted">
+    /// Whether the keys arrive in ascending order and are mostly absent, so that one scan can answer many calls.
+    /// </param>
     Register? ReadToCopy(Key key, bool isSorted) => Read(key);
 
     /// <summary>
@@ -146,8 +156,8 @@ public interface IAcceptorStore : IRows, IDisposable
     }
 
     /// <summary>
-    /// Has every commit that has returned, and perhaps the one in progress if it is synced. Any thread; it does not
-    /// wait for that commit.
+    /// Takes a snapshot with every commit that has returned, and perhaps the one in progress if it is synced. Any
+    /// thread may call it; it does not wait for that commit.
     /// </summary>
     IStoreSnapshot Snapshot();
 
@@ -156,20 +166,22 @@ public interface IAcceptorStore : IRows, IDisposable
         [.. Scan(span, descending, limit).Select(key => (key, Read(key).HasValueIn(ClearEpochs.Of(key, State.Epoch))))];
 
     /// <summary>
-    /// At least the highest ballot and revision of all rows other than system keys, for a <see cref="Sweep"/>. Null:
-    /// not known, or there are too few rows for one. For the thread that commits.
+    /// An upper bound on the ballots and revisions of all rows except system keys, which a <see cref="Sweep"/> needs.
+    /// Null if it is not known, or the store is too small to sweep. Only for the thread that commits.
     /// </summary>
     Floor? Highest => null;
 
     /// <summary>
-    /// At least the highest ballot and revision of all rows, also of system keys and older clear epochs; null until
-    /// <see cref="CountKeys"/> has counted them. Any thread. Read <see cref="State"/> afterwards, for erased rows.
+    /// An upper bound on the ballots and revisions of all rows, including system keys and older clear epochs; null
+    /// until <see cref="CountKeys"/> has counted them. Any thread. Read <see cref="State"/> afterward to cover erased
+    /// rows too.
     /// </summary>
     Floor? HighestOfAll { get; }
 
     /// <summary>
-    /// <see cref="KeyCensus.Heads"/> of the last commit. Null if it is not known without reading all rows; the store
-    /// then finds it out for later calls.
+    /// A hash of the keys, ballots and clear epochs of all entries (<see cref="KeyCensus.Heads"/>), as of the last
+    /// commit. Null if that would require reading all rows; the store then computes it in the background for later
+    /// calls.
     /// </summary>
     UInt128? TryGetAllHeads() => null;
 
@@ -182,7 +194,7 @@ public interface IAcceptorStore : IRows, IDisposable
     bool IsKnownToHaveValue(Key key) => false;
 
     /// <summary>
-    /// At least the revision of the floor and of every row that <see cref="StoreExtensions.IsBackedUp"/>; null until
+    /// An upper bound on the revisions of all erased rows and of every row that a backup includes; null until
     /// <see cref="CountKeys"/> has counted them. Any thread.
     /// </summary>
     long? HighestRevision => null;
@@ -207,7 +219,10 @@ public static class StoreExtensions
     /// <summary>Whether the key belongs to a client or an application, and not to the store itself.</summary>
     public static bool IsBackedUp(this Key key) => !key.IsSystem || key.IsOfApplication;
 
-    /// <summary>False for a locked row: only a read can tell whether its key has a value (rule R98).</summary>
+    /// <summary>
+    /// Whether the row has an unlocked value of this clear epoch. A locked row does not count, because its transaction
+    /// decides whether the key has a value (rule R98).
+    /// </summary>
     public static bool HasValueIn(this Register? row, long epoch) =>
         row?.Entry is { IsTombstone: false, Lock: null } entry && entry.Epoch == epoch;
 }
@@ -219,7 +234,10 @@ public static class StoreExtensions
 /// </param>
 public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
 {
-    /// <summary>Stands for the expiry of a row that is locked (rule R100) or has a history (rule R134).</summary>
+    /// <summary>
+    /// A marker in place of the expiry, which tells background work to read the row: it may have a lock to release
+    /// (rule R100) or a history to trim (rule R134).
+    /// </summary>
     public const long MustBeRead = 1;
 
     internal static ChangedKey Of(long change, Key key, Register register) => new(

@@ -6,7 +6,9 @@ namespace OrleansKv.Storage;
 /// <summary>The rows of a replica in the order of their keys: as they are now, or as a snapshot has them.</summary>
 public interface IRows
 {
-    /// <summary>The clear epoch and the floor of the last commit.</summary>
+    /// <summary>
+    /// The state that applies to all keys, such as the clear epoch and the highest erased ballot and revision.
+    /// </summary>
     ReplicaState State { get; }
 
     /// <summary>Passes the rows of a span to a function until it returns false. Any thread.</summary>
@@ -30,11 +32,15 @@ public interface IStoreSnapshot : IRows, IDisposable
 
     bool IsOpen { get; }
 
+    /// <summary>Returns the counts and hash sums over all rows of the snapshot.</summary>
     /// <returns>
     /// Null if it is not known without reading all rows. The store then finds it out for later calls.
     /// </returns>
     KeyCensus? TryGetCensus() => KeyCensus.Of(this);
 
-    /// <summary>The disk is nearly full, and has less room than when the snapshot was taken.</summary>
+    /// <summary>
+    /// Whether the snapshot should be released, because the disk is nearly full and has filled further since it was
+    /// taken.
+    /// </summary>
     bool IsSpaceNeeded { get; }
 }

@@ -5,14 +5,16 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Sums over all rows of a replica, by which replicas are compared without reading them (rule R129). All but the last
-/// are of the ordinary keys that have an entry in the present clear epoch.
+/// Counts and hash sums over all rows of a replica, by which replicas are compared without reading the rows (rule
+/// R129). All but <see cref="Heads"/> cover only ordinary keys with an entry in the current clear epoch.
 /// </summary>
 /// <remarks>
 /// A Merkle tree would also find differences under load, but every commit would write several of its nodes.
 /// </remarks>
 /// <param name="Values">The number of keys that have a value.</param>
-/// <param name="Locks">The number of locked keys: only a read can tell whether they have one (rule R98).</param>
+/// <param name="Locks">
+/// The number of locked keys, which must be read to tell whether they have a value (rule R98).
+/// </param>
 /// <param name="Keys">The sum of the hashes of the keys; that of a tombstone includes its ballot.</param>
 /// <param name="Heads">The sum of the hashes of the key, ballot and clear epoch of every entry.</param>
 public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)
@@ -22,17 +24,21 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
     [ThreadStatic]
     private static ByteWriter? _bytes;
 
-    /// <summary>What an ordinary key adds to the first three sums.</summary>
+    /// <summary>
+    /// One ordinary key's contribution to <see cref="Values"/>, <see cref="Locks"/> and <see cref="Keys"/>.
+    /// </summary>
     /// <param name="entry">Null: a tombstone without a lock.</param>
     public static KeyCensus Of(Key key, Ballot accepted, Entry? entry) => entry is { IsTombstone: false }
         ? new(1, LocksOf(entry), HashOf(key, Ballot.None, 0), 0)
         : new(0, LocksOf(entry), HashOf(key, accepted, 0), 0);
 
-    /// <summary>Reads all rows, a page at a time.</summary>
+    /// <summary>Computes the sums by reading all rows, a page at a time.</summary>
     /// <returns>Null if it had to stop.</returns>
     public static KeyCensus? Of(IRows rows, Func<bool>? mustStop = null)
     {
-        var (sums, rest, epoch) = (default(KeyCensus), KeySpan.All, rows.State.Epoch);
+        var sums = default(KeyCensus);
+        var rest = KeySpan.All;
+        var epoch = rows.State.Epoch;
         for (var left = 0; left == 0;)
         {
             if (mustStop?.Invoke() is true) return null;
@@ -47,7 +53,9 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
         return sums;
     }
 
-    /// <summary>The numbers may be negative while the sums are not whole.</summary>
+    /// <summary>
+    /// Decodes the sums. The counts may be negative if summing began on a store that already had rows.
+    /// </summary>
     public static KeyCensus Read(ref ByteReader from) => new(
         (long)from.UInt64(), (long)from.UInt64(), new(from.UInt64(), from.UInt64()), new(from.UInt64(), from.UInt64()));
 
@@ -68,7 +76,8 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
     internal KeyCensus After(Key key, Register? before, Register? after, long epoch)
     {
         var sums = this with { Heads = Heads - HeadOf(key, before) + HeadOf(key, after) };
-        var (old, next) = (Counted(before), Counted(after));
+        var old = Counted(before);
+        var next = Counted(after);
         if (old is { IsTombstone: false } && next is { IsTombstone: false })
             return sums with { Locks = Locks - LocksOf(old) + LocksOf(next) };
         if (old is not null) sums -= Of(key, before!.Accepted, old);

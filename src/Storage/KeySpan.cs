@@ -3,12 +3,12 @@ using System.Text;
 
 namespace OrleansKv.Storage;
 
-/// <summary>The texts from one bound up to another, in <see cref="KeyOrder"/>.</summary>
+/// <summary>A half-open range of keys, in <see cref="KeyOrder"/>.</summary>
 /// <param name="From">Included.</param>
 /// <param name="To">Excluded; null: there is no end.</param>
 public readonly record struct KeySpan(string From, string? To)
 {
-    /// <summary>A bound may be one byte longer than a key.</summary>
+    /// <summary>The longest bound, in bytes: <see cref="Above"/> adds one byte to a key.</summary>
     public const int BoundBytes = Limits.KeyBytes + 1;
 
     public static readonly KeySpan All = new("", null);
@@ -20,7 +20,9 @@ public readonly record struct KeySpan(string From, string? To)
     /// <summary>The smallest text above a key.</summary>
     public static string Above(string key) => key + '\0';
 
-    /// <summary>A text below this one, of no more bytes than a key, with hardly any key between the two.</summary>
+    /// <summary>
+    /// An approximate predecessor of a text: it sorts lower, fits the key limit, and leaves hardly any key in between.
+    /// </summary>
     public static string JustBelow(string text)
     {
         Rune.DecodeLastFromUtf16(text, out var last, out var length);
@@ -28,10 +30,10 @@ public readonly record struct KeySpan(string From, string? To)
         return below is not null && Encoding.UTF8.GetByteCount(below) <= Limits.KeyBytes ? below : text[..^length];
     }
 
-    /// <param name="key">Null: all keys.</param>
+    /// <summary>The range of all keys above the given one, or of all keys if that is null.</summary>
     public static KeySpan AllAfter(string? key) => key is null ? All : new(Above(key), null);
 
-    /// <param name="bound">Null is above every text.</param>
+    /// <summary>Whether a text sorts before a bound. A null bound is above every text.</summary>
     public static bool IsBelow(string text, string? bound) =>
         bound is null || KeyOrder.Instance.Compare(text, bound) < 0;
 

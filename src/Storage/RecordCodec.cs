@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Storage;
 
-/// <summary>A row of the registers family as bytes: FORMAT.md.</summary>
+/// <summary>Encodes and decodes the stored record of a key, as FORMAT.md describes it.</summary>
 /// <remarks>
 /// A record contains its key and change number, so a damaged row of `changes` cannot pass it off as another record.
 /// Decoding and re-encoding an accepted entry checks it, for about 3% of a put; keeping the received bytes would put
@@ -35,6 +35,8 @@ internal static class RecordCodec
     public static void ThrowIfUnreadable(Key key, Register? register)
     {
         if (register is not { } row) return;
+        // An acceptor's accepted ballot never exceeds its promise, and always comes with an entry (R2, R4). A
+        // placeholder for an unread row (R67) lacks the real value, so storing it would lose data.
         var isWhole = row.Accepted <= row.Promised && row.Accepted.IsNone == row.Entry is null && !row.IsStandIn;
         var isWithinLimits = row.Entry is not { } entry
             || (entry.Applied.Count <= Limits.AppliedChanges && IsWithinLimits(entry.Value));
@@ -58,7 +60,8 @@ internal static class RecordCodec
 
     internal static StoredRow Read(ref ByteReader from)
     {
-        var (key, change) = (EntryCodec.ReadKey(ref from), from.Number());
+        var key = EntryCodec.ReadKey(ref from);
+        var change = from.Number();
         return new(key, from.Flag() ? EntryCodec.ReadRegister(ref from) : null, change);
     }
 }
@@ -66,7 +69,7 @@ internal static class RecordCodec
 /// <summary>A row of the changes family: which key was stored under a change number, and with which ballot.</summary>
 internal static class ChangeRow
 {
-    /// <summary>Big-endian, so that rows are in the order of their numbers.</summary>
+    /// <summary>Encodes a change number as a database key: big-endian, so that rows sort by their numbers.</summary>
     public static byte[] Key(long change)
     {
         var key = new byte[sizeof(long)];
@@ -84,6 +87,7 @@ internal static class ChangeRow
         return RecordEnvelope.End(to);
     }
 
+    /// <summary>Decodes a row of the column family of changes.</summary>
     /// <param name="folder">The data folder, for the message.</param>
     /// <exception cref="StoreException">The row is damaged.</exception>
     public static ChangedKey Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, string folder)
@@ -135,7 +139,7 @@ internal static class RecordEnvelope
         var body = bytes[..^sizeof(uint)];
         var checksum = new ByteReader(bytes[^sizeof(uint)..]).UInt32();
         if (Crc32C.Of(body) != checksum) throw new CodecException("its checksum does not match");
-        // The checksum is checked first: a version that it confirms was written by another program.
+        // The checksum is valid, so an unexpected version comes from another release, and is not corruption.
         if (body[0] != version) throw StoreErrors.UnknownVersion("A record of the store", body[0], version);
         return new(body[1..]);
     }

@@ -14,18 +14,21 @@ public readonly ref struct RecordView
     {
         var from = RecordEnvelope.Open(record);
         Name = from.Bytes(Limits.KeyBytes);
-        (Change, _, _) = (from.Number(), from.Flag(), EntryCodec.ReadBallot(ref from));
+        Change = from.Number();
+        _ = from.Flag(); // whether the row is present, which it always is
+        _ = EntryCodec.ReadBallot(ref from); // the promised ballot
         Accepted = EntryCodec.ReadBallot(ref from);
         if (!from.Flag()) return;
         var entry = from;
         EncodedEntry = entry.Take(entry.Remaining);
-        (Epoch, Bytes) = (from.Number(), from.Remaining);
+        Epoch = from.Number();
+        Bytes = from.Remaining;
     }
 
     /// <summary>The key in UTF-8.</summary>
     public ReadOnlySpan<byte> Name { get; }
 
-    /// <summary>None when the register was only promised.</summary>
+    /// <summary>The accepted ballot; none if the register has only a promise.</summary>
     public Ballot Accepted { get; }
 
     /// <summary>The clear epoch of the entry.</summary>
@@ -34,15 +37,18 @@ public readonly ref struct RecordView
     /// <summary>About the size of the entry; the same on all replicas.</summary>
     public int Bytes { get; }
 
-    /// <summary>As <see cref="EntryCodec"/> writes it; empty if there is none.</summary>
+    /// <summary>The entry in the encoding of <see cref="EntryCodec"/>; empty if there is none.</summary>
     public ReadOnlySpan<byte> EncodedEntry { get; }
 
-    /// <summary>It is decoded at each call.</summary>
+    /// <summary>The key, decoded again on every access.</summary>
     public Key Key => EntryCodec.KeyOf(Name);
 
     internal long Change { get; }
 
-    /// <summary>Only a key that begins with "_/" can be a system key, so no other is decoded to find out.</summary>
+    /// <summary>
+    /// The clear epoch that applies to this key: the given one, or 0 for a system key. Only keys that begin with "_/"
+    /// are decoded to find out.
+    /// </summary>
     public long EpochOfKey(long epoch) => Name.StartsWith("_/"u8) ? ClearEpochs.Of(Key, epoch) : epoch;
 
     public Entry ToEntry()

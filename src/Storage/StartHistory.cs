@@ -9,8 +9,8 @@ namespace OrleansKv.Storage;
 public readonly record struct StoreStart(Guid Id, long Recovered);
 
 /// <summary>
-/// The starts of one disk, as its owner knows them. A peer that remembers an earlier one can tell from it whether the
-/// disk went backward since then (rules R37 to R41).
+/// The recent times that a disk's store was opened. A peer that remembers an earlier start can tell from them whether
+/// the disk has been rolled back since, and so has forgotten votes (rules R37 to R41).
 /// </summary>
 /// <param name="Boot">The number of the newest start, at least 1.</param>
 /// <param name="Newest">
@@ -19,9 +19,7 @@ public readonly record struct StoreStart(Guid Id, long Recovered);
 /// </param>
 public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 {
-    /// <summary>
-    /// A peer that was absent for more starts than this compares only with the ones that are left.
-    /// </summary>
+    /// <summary>The number of starts that are kept. A peer that has missed more can check only these.</summary>
     public const int Kept = 8;
 
     /// <summary>The newest start.</summary>
@@ -42,11 +40,14 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
     /// <returns>Null if what was seen is a part of this history.</returns>
     public string? Contradicts(PeerStart seen)
     {
+        // Boot numbers only grow, so this is an older copy of the folder, which lacks later promises (R37).
         if (seen.Boot > Boot) return $"it had been started {seen.Boot} times, but the data folder says {Boot}";
         var age = seen.Boot < Boot - Newest.Length ? Newest.Length : (int)(Boot - seen.Boot);
+        // Two starts with one boot number come from two copies, each of which lacks the other's promises (R37).
         if (age < Newest.Length && Newest[age].Id != seen.Start)
             return $"start {seen.Boot} of the data folder was a different one: a copy of the folder was started";
-        // Within one start the number grows beyond the recovered one; only later starts must have recovered it.
+        // Every later start must have found all changes that the peer saw synced, or the disk has lost votes. The start
+        // that the peer saw is exempt, because its change number grew after it was opened (R37).
         foreach (var later in Newest.AsSpan()[..age])
             if (later.Recovered < seen.Seen)
                 return $"it had stored change {seen.Seen}, but the data folder ended at {later.Recovered} when it was"
@@ -106,7 +107,7 @@ public static class StartCodec
         new(from.Node(), from.Guid(), Boot(from.Number()), from.Guid(), Change(from.Number()));
 
     /// <summary>
-    /// A change number of a peer. One that no disk can reach would shut out the peer for good.
+    /// Validates a change number from a peer. An impossibly high one would make its disk look rolled back forever.
     /// </summary>
     public static long Change(long number) => number <= Limits.LastChange
         ? number

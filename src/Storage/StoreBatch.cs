@@ -10,14 +10,15 @@ namespace OrleansKv.Storage;
 public sealed class StoreBatch
 {
     /// <summary>
-    /// The new registers; null erases the row (the new floor is then part of <see cref="State"/>).
+    /// The new registers. Null erases a row, and <see cref="State"/> must then cover its ballot and revision, so that
+    /// neither is forgotten.
     /// </summary>
     public Dictionary<Key, Register?> Rows { get; } = [];
 
-    /// <summary>Null: unchanged.</summary>
+    /// <summary>The new state that applies to all keys, such as the clear epoch; null if unchanged.</summary>
     public ReplicaState? State { get; set; }
 
-    /// <summary>Null: unchanged.</summary>
+    /// <summary>The new configuration of voters; null if unchanged.</summary>
     public ClusterConfiguration? Configuration { get; set; }
 
     /// <summary>The new feature level; 0: unchanged.</summary>
@@ -32,8 +33,8 @@ public sealed class StoreBatch
     public string? Loss { get; set; }
 
     /// <summary>
-    /// All rows but these are erased (<see cref="Sweep"/>); they keep their change numbers. Such a batch has nothing
-    /// else. Null: no sweep.
+    /// For a <see cref="Sweep"/>, the keys whose rows and change numbers are kept while all others are erased. Such a
+    /// batch contains nothing else. Null for any other batch.
     /// </summary>
     public IReadOnlyList<Key>? Survivors { get; init; }
 

@@ -6,12 +6,15 @@ internal static class StoreErrors
     private const string Lost =
         "Treat this disk as lost: move the folder away, start with an empty one and replace its voter.";
 
-    /// <summary>What is wrong, for someone who has no other disk to turn to.</summary>
+    /// <summary>
+    /// Removes the advice to replace the disk from a message, for a recovery in which no other disk is left.
+    /// </summary>
     public static string? WithoutAdvice(string? loss) => loss?.Split(" Treat this disk as lost")[0];
 
     public static StoreException Locked(string folder) => new(
         $"{folder} is in use by a running node: stop that node, or name another data folder.");
 
+    /// <summary>The error for a RocksDB library that cannot be loaded.</summary>
     /// <param name="failure">The runtime's message. On Unix it has a line for each path that was tried.</param>
     public static StoreException NoLibrary(string platform, string failure)
     {
@@ -28,7 +31,7 @@ internal static class StoreErrors
         "give this user write access, or name another data folder.",
         why)
     {
-        // Other errors, such as a full disk, may pass.
+        // Other errors, such as a full disk, may be temporary.
         IsLasting = why is not IOException || File.Exists(folder),
     };
 
@@ -67,6 +70,7 @@ internal static class StoreErrors
     public static StoreException Broken(string folder) => new(
         $"The store in {folder} failed before and accepts no more writes: start the node again.");
 
+    /// <summary>The error for a folder that has both a current store and an unexpected old store.db.</summary>
     /// <param name="why">What is wrong with store.db.</param>
     public static StoreException TwoStores(string folder, string why, Exception? cause = null) => Lasting(
         $"{folder} has a store, and beside it store.db of an older format, which {why}. Nothing was changed: "
@@ -94,8 +98,8 @@ internal static class StoreErrors
     /// <summary>Translates an error of RocksDB into a message for the operator.</summary>
     /// <param name="isOpen">Whether the database was open: its folder was there then, and is locked.</param>
     /// <remarks>
-    /// Only what is known to be altered or gone is damage. Other errors of the disk may pass, such as a read that fails
-    /// or a network disk that is gone; if they do not, the next start meets them again.
+    /// Only data that is known to be altered or gone counts as damage. Other errors may be temporary, such as a failed
+    /// read or a disconnected network disk; if they persist, the next start hits them again.
     /// </remarks>
     public static StoreException Rocks(string folder, Exception e, bool isOpen = false) => e.Message switch
     {
@@ -112,18 +116,22 @@ internal static class StoreErrors
             $"The disk under {folder} failed ({OneLine(text)}): check it and start the node again.", e),
     };
 
-    /// <summary>A file is lost only if it is missing in the folder that the node opened.</summary>
+    /// <summary>
+    /// Classifies a "no such file" error. It counts as damage only if the data folder itself was not moved.
+    /// </summary>
     private static StoreException Missing(string folder, string text, Exception e, bool isOpen)
     {
         if (isOpen && !StoreFolder.IsInPlace(folder)) return Moved(folder, e);
         var parts = text.Split(": ");
-        // The folder may have been put back since. A file that was to be written did not exist.
+        // No data is lost if the file exists now, because the folder was put back, or was yet to be written.
         return parts.Any(File.Exists) || parts.Any(IsWriting)
             ? new($"{folder} was away for a moment ({OneLine(text)}): start the node again.", e)
             : Damaged(folder, text, e);
     }
 
-    /// <summary>Whether it says that RocksDB was writing, such as "while reopen file for write".</summary>
+    /// <summary>
+    /// Whether this part of an error message says that RocksDB was writing, as in "while reopen file for write".
+    /// </summary>
     private static bool IsWriting(string part) =>
         part.StartsWith("while", StringComparison.OrdinalIgnoreCase)
         && (Has(part, "for appending") || Has(part, "for write") || Has(part, "renam"));

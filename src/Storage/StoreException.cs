@@ -9,6 +9,6 @@ public sealed class StoreException(string message, Exception? inner = null) : IO
     /// </summary>
     public bool IsDamage { get; init; }
 
-    /// <summary>The store cannot be opened again until something is changed.</summary>
+    /// <summary>Whether a restart alone will not help, because an operator must fix something first.</summary>
     public bool IsLasting { get; init; }
 }

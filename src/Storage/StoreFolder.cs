@@ -10,7 +10,7 @@ namespace OrleansKv.Storage;
 /// </remarks>
 internal sealed class StoreFolder : IDisposable
 {
-    // On Linux, on macOS, on Windows.
+    // The error codes for a file that another process has locked, on Linux, macOS and Windows.
     private static readonly int[] SharingViolations = [11, 35, unchecked((int)0x80070020)];
 
     private readonly FileStream _lock;
@@ -86,7 +86,7 @@ internal sealed class StoreFolder : IDisposable
     public static bool WasLocked(string path) => File.Exists(LockIn(System.IO.Path.GetFullPath(path)));
 
     /// <summary>
-    /// Whether the folder of a running node is still under its path, and no other one: then its lock file is locked.
+    /// Whether the running node's folder is still at its path. A folder that replaced it would not be locked.
     /// </summary>
     public static bool IsInPlace(string path)
     {
@@ -117,7 +117,9 @@ internal sealed class StoreFolder : IDisposable
                 Directory.Delete(links, recursive: true);
     }
 
-    /// <summary>Values are not encrypted: only the user of the node can read a new folder.</summary>
+    /// <summary>
+    /// Creates the folder. On Unix only the node's user may read it, because values are not encrypted.
+    /// </summary>
     private static void MakePrivate(string path)
     {
         const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

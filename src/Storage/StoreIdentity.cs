@@ -3,8 +3,8 @@ namespace OrleansKv.Storage;
 /// <summary>The identity of a disk.</summary>
 /// <param name="DiskId">Random, generated when the store is created.</param>
 /// <param name="Starts">
-/// Gets one more start, with a new random id and the change number that the store holds, whenever the store is
-/// opened: synced in one transaction, under an exclusive lock on the folder, before anything else is written.
+/// The recent starts of the store. Each opening adds one, with a random id and the current change number, and syncs it
+/// under the folder's exclusive lock before anything else is written.
 /// </param>
 public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
 {

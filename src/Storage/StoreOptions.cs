@@ -7,17 +7,25 @@ public sealed record StoreOptions
 {
     public static readonly StoreOptions Default = new();
 
-    /// <summary>This part of the memory for caches is not the store's: it keeps the terms of idle keys.</summary>
+    /// <summary>
+    /// The cache budget is divided by this number to give the memory for the proposers' saved ballots of idle keys.
+    /// That memory is used outside the store.
+    /// </summary>
     public const int ShareOfTerms = 8;
 
-    /// <summary>This part is not the store's either: it holds the keys that are in use, with their grains.</summary>
+    /// <summary>
+    /// The cache budget is divided by this number to give the memory for the keys in use and their grains. That memory
+    /// is used outside the store.
+    /// </summary>
     public const int ShareOfActiveKeys = 8;
 
     private const long MinReserve = 2 << 20;
     private const long UsualReserve = 64 << 20;
     private const long MaxRowBytes = 32 << 20;
 
-    /// <summary>The hash of a key has too few bits for more buckets.</summary>
+    /// <summary>
+    /// The largest table of ballot fingerprints, in bytes. A key's hash has too few bits to address more buckets.
+    /// </summary>
     private const long MaxBallotBytes = 1L << 30;
 
     /// <summary>
@@ -38,8 +46,8 @@ public sealed record StoreOptions
     public long BlockCacheBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// Bytes of committed rows that are only in the log and in memory. Default 32 MiB: a start replays them in a
-    /// fraction of a second, and a key that changes often is rarely written again.
+    /// The size of RocksDB's memtables, in bytes. Default 32 MiB: a start replays that much log in a fraction of a
+    /// second, and few versions of a busy key are flushed.
     /// </summary>
     public long MemtableBytes { get; init; } = 32 * 1024 * 1024;
 
@@ -47,8 +55,8 @@ public sealed record StoreOptions
     public long LogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Records from this size are stored in files of their own, which compaction copies only to reclaim space. But
-    /// each is a read of its own, also in a pass over all keys. Default 2 KiB.
+    /// The record size from which records go into blob files, which compaction copies only to reclaim space. The price
+    /// is a separate disk read for each, even in a scan. Default 2 KiB.
     /// </summary>
     public int BlobBytes { get; init; } = 2048;
 
@@ -69,8 +77,8 @@ public sealed record StoreOptions
 #pragma warning restore RS0030
 
     /// <summary>
-    /// Told the percentage while a store of an older format is converted, on the thread that opens it: 0 before the
-    /// first step, 100 after the last. An exception ends the conversion, and the next start begins it again.
+    /// Called with the percentage done while a store of an older format is converted, on the thread that opens it: 0
+    /// before the first step, 100 after the last. An exception ends the conversion, and the next start begins it again.
     /// </summary>
     public Action<int>? Converting { get; init; }
 
@@ -78,9 +86,9 @@ public sealed record StoreOptions
     public long? QuotaBytes { get; init; }
 
     /// <summary>
-    /// The options on a disk of this size: all that the database writes in the background must fit into the reserve,
-    /// for a full disk gets room only by that. The largest part are four files of rows from memory that are merged with
-    /// the first level. With a small reserve on a large disk they are larger, or there would be too many files.
+    /// Scales the options to a disk of this size. RocksDB's background writes must fit into the reserve, since only
+    /// they can free space on a full disk; the largest is the merge of four flushed memtables with the first level. A
+    /// small reserve on a large disk is treated as larger, or there would be too many files.
     /// </summary>
     /// <remarks>Logs and new files count against a quota, so each gets only a small share of it.</remarks>
     internal StoreOptions On(long diskBytes)
@@ -119,7 +127,7 @@ public sealed record StoreOptions
     /// <summary>Whether opening reads and verifies all indexes and filters, and keeps them outside the cache.</summary>
     internal bool LoadsIndexes { get; init; }
 
-    /// <summary>False in tests, to write files as releases up to 0.4 did.</summary>
+    /// <summary>Whether files are compressed. Tests turn it off to write files as releases up to 0.4 did.</summary>
     internal bool IsCompressed { get; init; } = true;
 
     /// <summary>
@@ -127,7 +135,8 @@ public sealed record StoreOptions
     /// </summary>
     public StoreOptions WithCaches(long bytes)
     {
-        var (memtables, rows) = (Math.Min(MemtableBytes, bytes / 4), Math.Min(bytes / 8, MaxRowBytes));
+        var memtables = Math.Min(MemtableBytes, bytes / 4);
+        var rows = Math.Min(bytes / 8, MaxRowBytes);
         var ballots = Math.Min(bytes / 5, MaxBallotBytes);
         return this with
         {

@@ -12,7 +12,7 @@ namespace OrleansKv.Storage;
 /// <param name="Epoch">The clear epoch of the entry.</param>
 /// <param name="HasValue">False for a tombstone.</param>
 /// <param name="Hash">The hash of the whole entry: value, revision, expiry and operation ids.</param>
-/// <param name="Bytes">What was read. Not transmitted between nodes: always 0 there.</param>
+/// <param name="Bytes">The number of bytes read. Not sent between nodes, so it is 0 in a peer's answer.</param>
 public readonly record struct StoredCopy(
     long Change, long Epoch, Ballot Accepted, bool HasValue, ulong Hash, long Bytes = 0)
 {
@@ -29,19 +29,21 @@ public readonly record struct StoredCopy(
 public readonly record struct RangeDigest(string? End, int Keys, ulong Hash, long Bytes);
 
 /// <summary>
-/// Hashes the rows of a range in the order of their keys, one row in memory at a time. It ends early, so that a request
-/// of a peer costs little; if the end of the range is given, it reaches twice as far.
+/// Hashes the rows of a range in key order, one at a time. It stops at a limit, so that a peer's request stays cheap.
+/// The limits are doubled if the request names the end of the range.
 /// </summary>
 internal sealed class RangeHasher(long epoch, bool hasEnd)
 {
     internal const int MaxKeys = 500;
 
-    /// <summary>Deleted keys count less: replicas erase them at different times.</summary>
+    /// <summary>
+    /// The most rows in one digest, including tombstones. Generous, because replicas erase them at different times.
+    /// </summary>
     private const int MaxRows = 8 * MaxKeys;
     private const int MaxBytes = 512 * 1024;
     private const int MinRowBytes = 64;
 
-    // No secret: what is compared was written by this program.
+    // A fixed hash key is enough, because the compared rows were written by this program.
     private static readonly SipHash Hash = new(0x1716151413121110, 0x1f1e1d1c1b1a1918);
 
     private readonly ByteWriter _bytes = new(1024);
@@ -63,6 +65,8 @@ internal sealed class RangeHasher(long epoch, bool hasEnd)
         _last = key.Text;
         _rows++;
         _read += MinRowBytes;
+        // Replicas erase tombstones and cleared rows at different times. Hashing those would make intact replicas
+        // differ (R53).
         if (register?.Entry is not { IsTombstone: false } entry || entry.Epoch != ClearEpochs.Visible(key, epoch))
             return;
         _keys++;

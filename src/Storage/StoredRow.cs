@@ -14,8 +14,8 @@ internal sealed record StoredRow(Key Key, Register? Register, long Change)
     public int BytesOnDisk => Register is null ? 0 : Bytes - RowSize.OnlyInMemory;
 
     /// <summary>
-    /// Whether the next row loses a deletion of the current clear epoch, which watchers may still have to receive
-    /// (rule R119).
+    /// Whether replacing this row removes the trace of a deletion in the current clear epoch, which watchers may not
+    /// have received yet (rule R119).
     /// </summary>
     public bool IsDeletionErasedBy(Register? next, long epoch) =>
         Register?.Entry is { } entry && (next?.Entry is { } later ? later.FollowsErased(entry) : entry.IsTombstone)
@@ -30,7 +30,7 @@ internal static class RowSize
 {
     private const int OfRow = 512; // objects, dictionary and list nodes
 
-    /// <summary>What a row takes beyond its record.</summary>
+    /// <summary>The part of a row's estimated size that is memory overhead, and is not written to disk.</summary>
     public const int OnlyInMemory = 392;
 
     public static int Of(Key key, Register? register)

@@ -5,15 +5,17 @@ using System.Text;
 namespace OrleansKv.Backups;
 
 /// <summary>
-/// Records as bytes, the same in a file and over HTTP: length, CRC-32C, content. FORMAT.md has the tables.
+/// Encodes and decodes the records of a backup, which are the same in a file and over HTTP: length, CRC-32C, content.
+/// See FORMAT.md in this folder.
 /// </summary>
 public static class BackupCodec
 {
-    /// <summary>Length and checksum.</summary>
+    /// <summary>The size of a record's header, which holds its length and checksum.</summary>
     public const int HeadBytes = 8;
 
     /// <summary>
-    /// Kind, revision, expiry, two lengths, the longest key, media type and value, and what a history may add to that.
+    /// The maximum size of a record's content: kind, revision, expiry, two lengths, the longest key, media type and
+    /// value, and the overhead of a history.
     /// </summary>
     public const int LongestRecord =
         1 + 8 + 8 + 2 + 2 + Limits.KeyBytes + Limits.ContentTypeBytes + Limits.ValueBytes + 4096;
@@ -79,6 +81,7 @@ public static class BackupCodec
             ? (int)length
             : throw new FormatException("a record has an impossible length");
 
+    /// <summary>Verifies and decodes one record.</summary>
     /// <param name="head">The first <see cref="HeadBytes"/> bytes of the record.</param>
     /// <param name="content">The bytes of the record after its head.</param>
     /// <exception cref="FormatException">The record is damaged; the message says how it was noticed.</exception>
@@ -108,7 +111,10 @@ public static class BackupCodec
         }
     }
 
-    /// <summary>Whether records fill the page, and the last one ends it and has the right checksum.</summary>
+    /// <summary>
+    /// Whether the bytes are a complete page: whole records, of which the last is valid and is not an entry. The
+    /// checksums of the other records are not verified.
+    /// </summary>
     public static bool IsPage(ReadOnlySpan<byte> page)
     {
         try
@@ -143,7 +149,7 @@ public static class BackupCodec
             : throw new FormatException("the records do not end with an end");
     }
 
-    /// <summary>Cuts off the first record, with its head.</summary>
+    /// <summary>Removes the first record, including its header, from the span and returns it.</summary>
     internal static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> records)
     {
         var length = records.Length < HeadBytes ? int.MaxValue : HeadBytes + LengthOf(records);
@@ -235,7 +241,9 @@ public static class BackupCodec
         };
     }
 
-    /// <summary>A history follows the value, and its length ends the record.</summary>
+    /// <summary>
+    /// Removes the history from the end of a record and returns it. The last four bytes give its length.
+    /// </summary>
     private static ReadOnlyMemory<byte> TakeHistory(ref ReadOnlySpan<byte> rest)
     {
         var end = rest.Length - sizeof(int);

@@ -6,12 +6,13 @@ namespace OrleansKv.Backups;
 /// <remarks>The keys of an application have no prefix, except in a snapshot of the whole store.</remarks>
 public interface IBackupSource
 {
-    /// <param name="cursor">Null: make a new cut.</param>
+    /// <summary>Reads one page of a point-in-time snapshot of the store.</summary>
+    /// <param name="cursor">The cursor of the previous page; null takes a new snapshot.</param>
     /// <returns>Never <see cref="SnapshotPage.Unavailable"/>: a source retries that, or throws.</returns>
     Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation);
 
     /// <summary>Pages of entries that were each read linearizably.</summary>
-    /// <param name="application">Null: the ordinary keys.</param>
+    /// <param name="application">The application whose keys are listed; null for the ordinary keys.</param>
     IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(string? application, CancellationToken cancellation);
 
     /// <summary>The applications that have keys.</summary>
@@ -28,10 +29,12 @@ public interface IBackupSource
 }
 
 /// <summary>Copies a store into a backup: as of one instant if it can, and otherwise key by key.</summary>
-/// <param name="application">The only one to copy; null: the whole store.</param>
+/// <param name="application">The application to copy; null copies the whole store.</param>
 public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
 {
-    /// <summary>Cuts that may fail or be lost: one at each of three nodes, and one more.</summary>
+    /// <summary>
+    /// How often a snapshot is tried before copying key by key: once at each of three nodes, and once more.
+    /// </summary>
     private const int MaxCuts = 4;
 
     private readonly DateTimeOffset _started = time.GetUtcNow();
@@ -48,7 +51,9 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// <summary>Keys on which the snapshots disagreed: their last write may not have been answered yet.</summary>
     public long Disputed { get; private set; }
 
-    /// <summary>Whether the revision floor also covers keys that are not in the file.</summary>
+    /// <summary>
+    /// Whether the highest revision in the header also covers keys that are not in the file, such as deleted ones.
+    /// </summary>
     public bool CoversDeleted { get; private set; }
 
     /// <returns>The header, for <see cref="BackupWriter.Complete"/>.</returns>
@@ -65,15 +70,17 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
             await BeginAsync(policies, cancellation);
         }
         if (NoSnapshot is not null) await CopyKeyByKeyAsync(cancellation);
-        // A snapshot of the whole store has shown every row. Otherwise the floor is asked for last, so it also covers
-        // the keys that were deleted during the backup.
+        // A snapshot of the whole store has seen every revision. Otherwise ask for the highest revision now, at the
+        // end, so that it also covers the keys that were deleted during the backup.
         var floor = NoSnapshot is null && application is null ? 0 : await source.HighestRevisionAsync(cancellation);
         CoversDeleted = floor is not null;
         RaiseFloor(floor ?? 0);
         return new(clusterId, _started, time.GetUtcNow(), _totals, default) { Version = Version };
     }
 
-    /// <summary>The oldest format that has all of it, so that older programs read what they can.</summary>
+    /// <summary>
+    /// The oldest file format that can hold this backup, so that older releases can read it if possible.
+    /// </summary>
     private int Version => (NoSnapshot is null, _hasHistories) switch
     {
         (true, true) => BackupHeader.OfOneInstantWithHistories,
@@ -91,6 +98,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
         await writer.WriteAsync(record.WrittenMemory, cancellation);
     }
 
+    /// <summary>Takes a point-in-time snapshot and copies all its pages to the file.</summary>
     /// <returns>Why it failed; null if it is complete.</returns>
     private async Task<string?> TryCopySnapshotAsync(CancellationToken cancellation)
     {

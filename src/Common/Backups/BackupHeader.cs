@@ -25,7 +25,9 @@ public sealed record BackupHeader(
     private const int Latest = OfOneInstantWithHistories;
     private const int Checksum = Bytes - sizeof(uint);
 
-    /// <summary>The line end is damaged by a transfer as text, which is the usual accident.</summary>
+    /// <summary>
+    /// The signature that begins a backup file. Its CR LF reveals an accidental transfer in text mode.
+    /// </summary>
     public static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
 
     public int Version { get; init; } = 1;

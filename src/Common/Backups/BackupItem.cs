@@ -1,6 +1,6 @@
 namespace OrleansKv.Backups;
 
-/// <summary>What a stream of records consists of: FORMAT.md has the bytes.</summary>
+/// <summary>A decoded record of a backup file or page. FORMAT.md describes the encoding.</summary>
 public abstract record BackupItem
 {
     private BackupItem()
@@ -32,7 +32,9 @@ public abstract record BackupItem
             return Of(listed.Key, current.Value, current.Revision, expiresAt, listed.History.Encoded);
         }
 
-        /// <summary>It describes the silos that ran at the time, so no restore brings it back.</summary>
+        /// <summary>
+        /// Whether the key describes the silos that were running at backup time. A restore skips such keys.
+        /// </summary>
         public bool IsTransient => Applications.IsTransient(Key);
     }
 
@@ -49,15 +51,19 @@ public abstract record BackupItem
     /// <summary>The end of a page of a backup of one instant. It is never in a file.</summary>
     /// <param name="Cursor">Where to continue; null: this is the last page.</param>
     /// <param name="HighestRevision">
-    /// The highest revision of the floors, and of all rows of the page, also deleted ones (rule R85).
+    /// The highest revision of all rows of the page, including deleted ones, and of the rows that the replicas have
+    /// erased. A restore continues above it (rule R85).
     /// </param>
     /// <param name="Disputed">Keys of the page on which the snapshots disagreed.</param>
     public sealed record SnapshotEnd(string? Cursor, long HighestRevision, long Disputed) : BackupItem;
 
-    /// <summary>A node's answer when it is asked for the revision floor of a backup. It is never in a file.</summary>
+    /// <summary>
+    /// A node's answer to a request for an upper bound on all revisions issued so far. Never stored in a file.
+    /// </summary>
     public sealed record Floor(long Revision) : BackupItem;
 }
 
+/// <summary>The number of keys in a backup, and an upper bound on their revisions.</summary>
 /// <param name="HighestRevision">
 /// No lower than the revision of any key; 0 if there are none. Restored revisions are above it.
 /// </param>

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace OrleansKv.Backups;
 
-/// <summary>A backup file whose bytes are what was written: that is verified before anything is read from it.</summary>
+/// <summary>Reads a backup file. The digest of the whole file is verified before any record is returned.</summary>
 public sealed class BackupReader : IDisposable
 {
     private const int Piece = 64 * 1024;
@@ -27,11 +27,13 @@ public sealed class BackupReader : IDisposable
     /// <summary>Whether the source is a pipe, which cannot be read again after this run.</summary>
     public bool IsPipe { get; private init; }
 
-    /// <summary>The bytes of text around the backup, which are ignored.</summary>
+    /// <summary>
+    /// The number of ignored bytes before and after the backup, such as messages of a wrapper script.
+    /// </summary>
     public (int Before, int After) Stray { get; private init; }
 
     /// <summary>Verifies header and digest: no byte of the backup was changed, removed or added.</summary>
-    /// <param name="pipe">What the path stands for if it is no file; otherwise null.</param>
+    /// <param name="pipe">The stream to read if the path stands for a pipe; otherwise null.</param>
     /// <param name="temporary">The folder for a copy of a pipe, or of the content of a gzip file.</param>
     /// <exception cref="BadBackupException">The file is no backup, or it is damaged.</exception>
     public static async Task<BackupReader> OpenAsync(
@@ -81,12 +83,14 @@ public sealed class BackupReader : IDisposable
             totals = totals.With(entry);
             yield return entry;
         }
-        // The floor of the revisions may be higher than those of the keys in the file.
+        // The header's highest revision also covers deleted keys, so it may exceed every revision in the file.
         if (totals.Keys != Header.Totals.Keys || totals.HighestRevision > Header.Totals.HighestRevision)
             throw new BadBackupException(Name, "it does not hold what its header says");
     }
 
-    /// <summary>The history policies of the file. Not while its entries are being read.</summary>
+    /// <summary>
+    /// Reads the history policies of the file. Do not call this while its entries are being enumerated.
+    /// </summary>
     /// <inheritdoc cref="Entries" path="/exception"/>
     public PolicyTable Policies()
     {
@@ -104,8 +108,8 @@ public sealed class BackupReader : IDisposable
         return new(new BrotliStream(_file, CompressionMode.Decompress, leaveOpen: true), Piece);
     }
 
-    /// <summary>Moves to the first byte after any messages.</summary>
-    /// <returns>What is there, and how many bytes were skipped.</returns>
+    /// <summary>Positions the file after any stray text that precedes the backup.</summary>
+    /// <returns>The first bytes from that position, and the number of bytes skipped.</returns>
     private static (byte[] Head, int Skipped) SkipText(FileStream file)
     {
         var head = new byte[Math.Min(file.Length, StrayText.MaxBytes + BackupHeader.Bytes)];
@@ -115,7 +119,8 @@ public sealed class BackupReader : IDisposable
         return (head[skipped..], skipped);
     }
 
-    /// <returns>The bytes of messages at the end, which the digest does not cover.</returns>
+    /// <summary>Checks the records against the SHA-256 digest in the header.</summary>
+    /// <returns>The length of any stray text after the records, which the digest does not cover.</returns>
     /// <exception cref="FormatException">The file is damaged.</exception>
     private static int VerifyDigest(FileStream file, long body, BackupHeader header, CancellationToken cancellation)
     {
@@ -139,7 +144,9 @@ public sealed class BackupReader : IDisposable
         }
     }
 
-    /// <returns>An entry or the end; as the first record also the policies.</returns>
+    /// <summary>
+    /// Reads the next record, which must be an entry or the end marker. The first may also be the policies.
+    /// </summary>
     private BackupItem Next(Stream body, byte[] record, bool isFirst = false)
     {
         try

@@ -15,7 +15,7 @@ public sealed class BackupRecords
 
     public int Bytes => Pieces.Sum(piece => piece.Length);
 
-    /// <summary>Each has whole records.</summary>
+    /// <summary>The encoded entries, in chunks that never split a record.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces => _buffer.Full.Append(_buffer.Open).Where(piece => !piece.IsEmpty);
 
     public static BackupRecords Of(IEnumerable<BackupItem.Entry> entries)
@@ -70,7 +70,10 @@ public sealed class BackupRecords
     private void Count(long revision, bool isDeleted, bool hasHistory) =>
         (Totals, HasHistories) = (Totals + new BackupTotals(isDeleted ? 0 : 1, revision), HasHistories || hasHistory);
 
-    /// <summary>Pieces stay off the large object heap, where each page would bring a full collection nearer.</summary>
+    /// <summary>
+    /// A buffer that grows in small chunks. One array per page would land on the large object heap and cause more full
+    /// garbage collections.
+    /// </summary>
     private sealed class Buffer : IBufferWriter<byte>
     {
         private const int PieceBytes = 64 * 1024;

@@ -19,7 +19,7 @@ public sealed class BackupWriter : IDisposable
     {
     }
 
-    /// <param name="part">It is completed, and disposed of, with the backup.</param>
+    /// <param name="part">The file to write. This writer completes and disposes it.</param>
     public BackupWriter(PartFile part)
     {
         _part = part;
@@ -27,7 +27,9 @@ public sealed class BackupWriter : IDisposable
         (_hashed, _body) = Begin();
     }
 
-    /// <summary>Gets the length of the next records, and throws if there is no room for them.</summary>
+    /// <summary>
+    /// Called with the number of bytes before each write. The callback may throw if the disk has no room.
+    /// </summary>
     public Action<int>? BeforeWrite { get; init; }
 
     /// <summary>Called soon after the instant of a snapshot, and again if the backup starts over.</summary>
@@ -77,7 +79,7 @@ public sealed class BackupWriter : IDisposable
         }
         catch (IOException) when (!_isComplete)
         {
-            // They write what they hold; the file, which is deleted now, may be what failed.
+            // Disposing flushes the streams, which fails again if the file has failed. It is deleted anyway.
         }
         _digest.Dispose();
         _part.Dispose();

@@ -25,13 +25,13 @@ public sealed class PartFile : IDisposable
         }
         catch (Exception e) when (IsReadOnly(e) && CanOverwrite(_path))
         {
-            // A file that is mounted into a read-only container: its neighbors cannot be created.
+            // The target may be mounted into a read-only container, where no file can be created beside it.
             _part = Path.GetTempFileName();
             Stream = Create(_part);
         }
     }
 
-    /// <summary>For a target that has no name, such as a pipe: it gets the bytes once they are complete.</summary>
+    /// <summary>Buffers the output for a stream, such as a pipe, in a temporary file until it is complete.</summary>
     /// <exception cref="IOException">There is no room for them in the folder for temporary files.</exception>
     public PartFile(Stream to)
     {
@@ -118,7 +118,10 @@ public sealed class PartFile : IDisposable
         }
     }
 
-    /// <summary>The old content is lost if this fails in the middle: then the part is kept.</summary>
+    /// <summary>
+    /// Copies the finished file over the target in place. A failure midway destroys the old content, so the temporary
+    /// file is then kept.
+    /// </summary>
     private void Overwrite(bool replace)
     {
         if (!replace) throw new IOException($"'{_path}' exists.");

@@ -1,9 +1,9 @@
 namespace OrleansKv.Backups;
 
 /// <summary>
-/// What the node program prints, one object a line, while it recovers a data folder. Only the last one has a size.
+/// A progress report that the node program prints, one per line, while it recovers a data folder into a backup.
 /// </summary>
-/// <param name="Keys">Written so far.</param>
+/// <param name="Keys">The number of keys written so far.</param>
 /// <param name="Total">The registers of the store, including deleted keys; 0 if unknown.</param>
 /// <param name="Bytes">The size of the complete file; null while it is being written.</param>
 /// <param name="Loss">What the store is known to have lost; null if it is whole.</param>

@@ -5,10 +5,10 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Backups;
 
-/// <summary>Where a backup of one instant continues. It names the snapshots, so any node can read on.</summary>
+/// <summary>The position of the next page of a point-in-time backup. Any node can resume from it.</summary>
 /// <param name="Cut">The id under which the replicas keep their snapshots; positive.</param>
-/// <param name="Nodes">The bits of these replicas.</param>
-/// <param name="InApplications">The ordinary keys are done.</param>
+/// <param name="Nodes">The replicas that hold those snapshots, as a bit set.</param>
+/// <param name="InApplications">Whether the ordinary keys are done, and those of applications are being read.</param>
 /// <param name="From">The stored keys below this bound are done.</param>
 public sealed record SnapshotCursor(long Cut, uint Nodes, bool InApplications, string From)
 {

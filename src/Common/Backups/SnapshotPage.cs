@@ -7,10 +7,15 @@ public abstract record SnapshotPage
     {
     }
 
-    /// <param name="Records">In byte order: the ordinary keys, then those of applications. Some may be overdue.</param>
+    /// <summary>A page that was read successfully.</summary>
+    /// <param name="Records">
+    /// The entries in byte order: the ordinary keys, then those of applications. Some may be past their expiry.
+    /// </param>
     public sealed record Read(BackupRecords Records, BackupItem.SnapshotEnd End) : SnapshotPage;
 
-    /// <summary>No cut could be made, or one of its snapshots is lost: the backup must begin again.</summary>
+    /// <summary>
+    /// The replicas could not take consistent snapshots, or one was lost. The backup must start over.
+    /// </summary>
     public sealed record Failed(string Reason) : SnapshotPage;
 
     /// <summary>The node reaches no majority; another one may.</summary>

@@ -9,7 +9,9 @@ namespace OrleansKv.Backups;
 /// </summary>
 internal static class StrayText
 {
-    /// <summary>The most on either side: a nohup.out may have the output of earlier commands.</summary>
+    /// <summary>
+    /// The most text tolerated before or after a backup. A nohup.out may hold the output of earlier commands.
+    /// </summary>
     public const int MaxBytes = 1024 * 1024;
 
     private const int Piece = 64 * 1024;
@@ -26,6 +28,7 @@ internal static class StrayText
         return head[..end].EndsWith(BackupHeader.Magic) ? end - BackupHeader.Magic.Length : 0;
     }
 
+    /// <summary>Measures the stray text that follows a backup.</summary>
     /// <param name="file">At the start of the compressed records.</param>
     /// <returns>The bytes of text after them; 0 if they are damaged, or if nothing follows.</returns>
     /// <exception cref="FormatException">Something other than text follows.</exception>

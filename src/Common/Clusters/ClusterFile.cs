@@ -8,7 +8,9 @@ namespace OrleansKv;
 /// cluster.json, the same for all nodes: who they are and how to reach them. Its other options only tune a node, which
 /// reads them from the same <see cref="Parse"/>.
 /// </summary>
-/// <param name="Membership">A word or a database; null: the default.</param>
+/// <param name="Membership">
+/// Where Orleans' membership table is kept: a keyword such as "none", or database options; null for the default.
+/// </param>
 /// <param name="Hosts">Further names by which clients call the nodes.</param>
 /// <param name="Tls">Null: the nodes have neither encryption nor credentials.</param>
 /// <param name="Redis">The Redis address of nodes that have none of their own.</param>
@@ -30,10 +32,12 @@ public sealed record ClusterFile(
         ?? throw new JsonException("it must be an object, { \"nodes\": ... }");
 
     /// <summary>
-    /// Demands only what a client needs, the HTTP addresses, and skips what it does not know: the file may be that of
-    /// a newer program. A node checks the rest when it starts.
+    /// Reads the file for a client, which needs only the HTTP addresses. Unknown options are skipped, because they may
+    /// belong to a newer release. A node validates the rest when it starts.
     /// </summary>
-    /// <exception cref="FormatException">It is not valid. The message follows the name of the file.</exception>
+    /// <exception cref="FormatException">
+    /// The file is invalid. The message is a phrase to append to its name.
+    /// </exception>
     public static ClusterFile Read(string path)
     {
         try
@@ -55,7 +59,10 @@ public sealed record ClusterFile(
     public void Write(string path) =>
         File.WriteAllText(path, JsonSerializer.Serialize(this, ClusterJson.Default.ClusterFile) + "\n");
 
-    /// <summary>As for a node, null means the default, and "tls.cluster" is the member "cluster" of "tls".</summary>
+    /// <summary>
+    /// Adds one option as a node would read it: null means the default, and "tls.cluster" is the member "cluster" of
+    /// "tls".
+    /// </summary>
     private static void Add(JsonObject options, string name, JsonNode? value)
     {
         if (value is null) return;

@@ -11,7 +11,8 @@ namespace OrleansKv;
 /// The folder with the certificates, relative to the cluster file; without one, to the working folder.
 /// </param>
 /// <param name="FirstToken">
-/// With it a new cluster creates the admin token by itself. Null: 'kv token bootstrap' does, on the machine of a node.
+/// The admin token that a new cluster creates automatically. If null, run 'kv token bootstrap' on the machine of a node
+/// to create one.
 /// </param>
 public sealed record ClusterTls(
     [property: Description("letters, digits, hyphens")] string? Cluster = null,

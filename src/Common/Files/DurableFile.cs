@@ -4,12 +4,12 @@ using System.Text;
 namespace OrleansKv;
 
 /// <summary>
-/// Files that survive a power failure whole and under their name: a rename is on the disk only once the folder was
-/// synced, and may be there before the content of the file.
+/// Writes and renames files so that they survive a power failure. A rename is durable only once the folder is synced,
+/// and could otherwise reach the disk before the file's content.
 /// </summary>
 public static class DurableFile
 {
-    /// <summary>Follows the name of a file while it is written. A file that has such a name is deleted.</summary>
+    /// <summary>The suffix of a file that is still being written. A leftover file with that name is deleted.</summary>
     public const string Unfinished = ".new";
 
     private const int NotSupported = 22; // EINVAL: some network file systems cannot sync a folder
@@ -36,7 +36,7 @@ public static class DurableFile
         Rename(whole, path, overwrite: true);
     }
 
-    /// <summary>Renames a file or folder whose content was synced. When the method returns, so is its name.</summary>
+    /// <summary>Renames a file or folder whose content is already synced, and makes the new name durable.</summary>
     /// <param name="overwrite">Whether a file of the new name is replaced; otherwise it is an IOException.</param>
     public static void Rename(string path, string newPath, bool overwrite = false)
     {
@@ -47,7 +47,9 @@ public static class DurableFile
         SyncFolder(Path.GetDirectoryName(Path.GetFullPath(newPath))!);
     }
 
-    /// <summary>.NET opens no folders. Windows has names on the disk when it has renamed a file.</summary>
+    /// <summary>
+    /// Syncs a folder through libc, because .NET cannot open folders. Windows needs no such sync after a rename.
+    /// </summary>
     private static void SyncFolder(string folder)
     {
         if (OperatingSystem.IsWindows()) return;

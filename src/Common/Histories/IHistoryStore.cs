@@ -1,10 +1,12 @@
 namespace OrleansKv;
 
-/// <summary>The histories of keys and their policies, as one node serves them. Keys have their stored names.</summary>
+/// <summary>
+/// One node's access to the histories of keys and their policies. The keys of applications include their prefix.
+/// </summary>
 /// <remarks>A result of null means that no majority answered in time.</remarks>
 public interface IHistoryStore
 {
-    /// <summary>Linearizable, like a get.</summary>
+    /// <summary>Reads the history of a key, linearizably.</summary>
     Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken);
 
     /// <summary>The keys that have a value or a history, in ascending order, each read linearizably.</summary>
@@ -19,7 +21,10 @@ public interface IHistoryStore
     Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
         Task.FromResult<IReadOnlyList<NodeId>>([]);
 
-    /// <summary>False only if no policy that is acknowledged by now covers the key. It asks no peer.</summary>
+    /// <summary>
+    /// Whether a history policy may cover the key, judged without asking a peer. False guarantees that no acknowledged
+    /// policy does.
+    /// </summary>
     bool MayCover(Key key) => true;
 
     Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken);

@@ -5,12 +5,15 @@ namespace OrleansKv;
 /// <summary>All history policies of a cluster, as one system key and a backup hold them.</summary>
 public sealed class PolicyTable
 {
-    /// <summary>It lies in a range of system keys that exists, so that it hides no legacy key.</summary>
+    /// <summary>
+    /// The system key that stores the policies. It uses an existing system prefix, because a new one could hide keys
+    /// that clients of the first release wrote under "_/".
+    /// </summary>
     public static readonly Key Key = Key.TryCreateAny("_/membership/.history", out var key, out _) ? key : default;
 
     public static readonly PolicyTable Empty = new([], 0);
 
-    /// <summary>The longest stored prefix comes first.</summary>
+    /// <summary>The rule of each policy with its stored prefix, longest first, so that the first match wins.</summary>
     private readonly (string Prefix, bool IsOfApplication, HistoryRule Rule)[] _rules;
     private readonly HistoryRule _uncovered;
 
@@ -26,7 +29,9 @@ public sealed class PolicyTable
         ];
     }
 
-    /// <summary>Those of the ordinary keys come first, then those of each application, by their prefixes.</summary>
+    /// <summary>
+    /// All policies, sorted by prefix: first those of the ordinary keys, then those of each application.
+    /// </summary>
     public IReadOnlyList<HistoryPolicy> Policies { get; }
 
     /// <summary>The revision of the system key from which it was read; 0: it has none.</summary>
@@ -34,7 +39,7 @@ public sealed class PolicyTable
 
     public static PolicyTable Of(IEnumerable<HistoryPolicy> policies) => new(policies, 0);
 
-    /// <summary>src/Common/Backups/FORMAT.md has the bytes.</summary>
+    /// <summary>Decodes a table of policies. src/Common/Backups/FORMAT.md describes the encoding.</summary>
     /// <exception cref="FormatException">They are not a table of policies.</exception>
     public static PolicyTable Read(ReadOnlySpan<byte> bytes, long version = 0)
     {
@@ -69,7 +74,8 @@ public sealed class PolicyTable
     }
 
     /// <summary>
-    /// Adds a policy, or replaces that of its prefix, which keeps the time at which it was first set.
+    /// Returns a table with this policy added. If it replaces one with the same prefix, the original start time is
+    /// kept.
     /// </summary>
     /// <returns>Null if there would be too many.</returns>
     public PolicyTable? With(HistoryPolicy policy)
@@ -85,18 +91,25 @@ public sealed class PolicyTable
     public HistoryPolicy? Find(string? application, string prefix) =>
         Policies.FirstOrDefault(one => one.Application == application && one.Prefix == prefix);
 
-    /// <summary>The policy of a key, or that of the keys with a prefix unless they have one with a longer.</summary>
+    /// <summary>
+    /// Finds the policy with the longest prefix that matches a key or a prefix; null if none matches.
+    /// </summary>
     public HistoryPolicy? Covering(string? application, string text) => Policies
         .Where(one => one.Application == application && text.StartsWith(one.Prefix, StringComparison.Ordinal))
         .MaxBy(one => one.Prefix.Length);
 
-    /// <summary>The stored prefixes under which some key may keep more than by the earlier policies.</summary>
+    /// <summary>
+    /// The stored prefixes under which a key may now keep more history than the earlier table allowed.
+    /// </summary>
     public IEnumerable<string> WidenedSince(PolicyTable earlier) => Policies.Concat(earlier.Policies)
         .Where(one => Covering(one.Application, one.Prefix) is { } now
             && now.KeepsMoreThan(earlier.Covering(one.Application, one.Prefix)))
         .Select(StoredPrefix).Distinct();
 
-    /// <summary>A policy of the ordinary keys covers no system key, although its prefix may be "_" or empty.</summary>
+    /// <summary>
+    /// Finds the history rule for a stored key. A policy of the ordinary keys never covers a system key, even if its
+    /// prefix is "_" or empty.
+    /// </summary>
     internal HistoryRule RuleOf(Key stored)
     {
         foreach (var (prefix, isOfApplication, rule) in _rules)

@@ -34,7 +34,7 @@ internal sealed class CertificateChain
     /// <summary>Whether the chain is not valid yet, which usually means that the clock is wrong.</summary>
     public bool IsEarly { get; }
 
-    /// <summary>The latest beginning in the chain.</summary>
+    /// <summary>The time from which all certificates of the chain are valid.</summary>
     public DateTimeOffset ValidFrom => _links.Max(link => link.NotBefore).ToUniversalTime();
 
     /// <summary>The CAs above the certificate, beginning with its issuer.</summary>
@@ -43,7 +43,10 @@ internal sealed class CertificateChain
     /// <summary>The issuers without the root, which the other side must have anyway.</summary>
     public IEnumerable<X509Certificate2> Intermediates => Issuers.Where(issuer => issuer.Subject != issuer.Issuer);
 
-    /// <summary>The earliest end in the chain. In a tie the CA is named: a renewal alone would not help.</summary>
+    /// <summary>
+    /// The earliest expiry in the chain. If a CA expires at that time, it is named, because renewing the certificate
+    /// alone would not help.
+    /// </summary>
     public CertificateExpiry Expiry
     {
         get
@@ -53,8 +56,9 @@ internal sealed class CertificateChain
         }
     }
 
-    /// <param name="intermediates">May complete the chain, but are not trusted for being here.</param>
-    /// <param name="at">Null: now.</param>
+    /// <summary>Builds and validates the chain from a certificate to the trusted CAs.</summary>
+    /// <param name="intermediates">Untrusted CA certificates that may complete the chain.</param>
+    /// <param name="at">The time at which the chain must be valid; null for now.</param>
     public static CertificateChain Of(
         X509Certificate2 certificate, IEnumerable<X509Certificate2> intermediates,
         X509Certificate2Collection authorities, DateTimeOffset? at = null)

@@ -11,7 +11,7 @@ internal sealed class CertificateFile(string path, byte[] content)
 {
     private const string Begin = "-----BEGIN ";
 
-    /// <summary>The first byte of everything in DER that is of use here: the tag of a sequence.</summary>
+    /// <summary>The ASN.1 SEQUENCE tag, with which every certificate and key in DER begins.</summary>
     private const byte DerSequence = 0x30;
 
     private static readonly string[] KeyLabels = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"];
@@ -81,7 +81,9 @@ internal sealed class CertificateFile(string path, byte[] content)
         }
     }
 
-    /// <summary>Undoes what editors and 'cat' do to PEM, which the reader of .NET would skip without a word.</summary>
+    /// <summary>
+    /// Converts the file to text, and repairs what editors and 'cat' do to PEM. .NET would silently skip such blocks.
+    /// </summary>
     private static string Decode(byte[] content)
     {
         // PEM is ASCII, so this drops byte order marks, no-break spaces, and the zeros of UTF-16.
@@ -90,7 +92,9 @@ internal sealed class CertificateFile(string path, byte[] content)
         return new string(ascii).Replace(Begin, "\n" + Begin, StringComparison.Ordinal);
     }
 
-    /// <returns>The possible readings of the key: in DER, nothing names its format.</returns>
+    /// <summary>
+    /// The private key as PEM. DER does not label its key format, so it yields one candidate for each format.
+    /// </summary>
     private string[] KeysAsPem()
     {
         if (IsDer) return [.. KeyLabels.Select(label => PemEncoding.WriteString(label, content))];

@@ -16,7 +16,7 @@ internal sealed record CertificateOwner(string Cluster, string Name, bool IsClie
     /// <summary>The DNS name in the certificate.</summary>
     public string DnsName => Name + (IsClient ? Client : "") + Suffix(Cluster);
 
-    /// <summary>Null for a client.</summary>
+    /// <summary>The node that the certificate names; null for a client.</summary>
     public NodeId? Node => !IsClient && NodeId.TryParse(Name, out var node) ? node : null;
 
     /// <summary>Whether a text can name a cluster or a client: one label of a DNS name.</summary>

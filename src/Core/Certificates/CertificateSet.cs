@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OrleansKv;
 
-/// <summary>One version of the certificates in a folder.</summary>
+/// <summary>The validated CAs, certificate and key, as loaded at one time. Changed files produce a new set.</summary>
 internal sealed class CertificateSet
 {
     private readonly CertificateFile[] _files;
@@ -24,7 +24,7 @@ internal sealed class CertificateSet
                 $"The certificate in {files[1].Path} is not that of {owner} in cluster '{owner.Cluster}': its subject "
                 + $"alternative names must have the DNS name {owner.DnsName}, and that of no other node or client.");
         Expiry = chain.Expiry;
-        // Named in the handshake, so that browsers do not offer certificates of others. Windows cannot do it.
+        // The handshake names our CAs, so that browsers do not offer unrelated certificates. Windows cannot do that.
         var trust = SslCertificateTrust.CreateForX509Collection(
             Authorities, sendTrustInHandshake: !OperatingSystem.IsWindows());
         Context = own.ToContext(trust);

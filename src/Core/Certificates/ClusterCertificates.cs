@@ -8,7 +8,7 @@ namespace OrleansKv;
 /// </summary>
 public sealed class ClusterCertificates
 {
-    /// <summary>Far more than the issuing CAs of one company, old and new.</summary>
+    /// <summary>The most intermediate CAs to cache: far more than one company has, old and new.</summary>
     private const int MaxIntermediates = 64;
 
     private readonly CertificateOwner _owner;
@@ -16,8 +16,8 @@ public sealed class ClusterCertificates
     private volatile CertificateSet _current;
 
     /// <summary>
-    /// The intermediate CAs of the certificates that were accepted, the most recently used last; also their lock. Only
-    /// a full handshake has them, but a resumed session and an open connection are checked too.
+    /// An LRU cache of the intermediate CAs of accepted certificates, newest last; also its own lock. Only a full
+    /// handshake sends them, but they are needed to check resumed sessions and open connections too.
     /// </summary>
     private readonly OrderedDictionary<string, X509Certificate2> _intermediates = [];
 
@@ -29,7 +29,7 @@ public sealed class ClusterCertificates
         _current = new(ReadFiles(), owner);
     }
 
-    /// <summary>The certificate of an Orleans client: it is allowed everything.</summary>
+    /// <summary>Loads the certificate of an Orleans client, which grants full access to the cluster.</summary>
     /// <param name="folder">The folder with ca.crt, client-NAME.crt and client-NAME.key.</param>
     /// <param name="cluster">The name of the cluster, "tls": {"cluster": ...} in the cluster file.</param>
     /// <param name="name">The name with which 'kv certs create --client NAME' created the certificate.</param>
@@ -59,7 +59,9 @@ public sealed class ClusterCertificates
         return true;
     }
 
-    /// <summary>As <see cref="Refresh"/>, but files that cannot be used are ignored.</summary>
+    /// <summary>
+    /// Reloads changed files and returns the certificates. If the files are unusable, returns the previous ones.
+    /// </summary>
     internal CertificateSet Newest()
     {
         try
@@ -97,7 +99,7 @@ public sealed class ClusterCertificates
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };
-        // A CA that was extended has two certificates for one key, and the first that fits is taken.
+        // A CA that was extended has two certificates for one key. The first match is used, so the newer goes first.
         policy.CustomTrustStore.AddRange(authorities.OrderByDescending(authority => authority.NotAfter).ToArray());
         return policy;
     }

@@ -9,7 +9,9 @@ namespace OrleansKv;
 internal sealed record KeyedCertificate(X509Certificate2 Certificate, X509Certificate2Collection Bundle)
 {
     /// <summary>Creates what TLS presents: the certificate and its intermediate CAs.</summary>
-    /// <param name="trust">With it, the CAs of the system are not loaded, which takes longer than a command.</param>
+    /// <param name="trust">
+    /// The trusted CAs. Passing them avoids loading the system's CAs, which takes longer than a whole kv command.
+    /// </param>
     /// <exception cref="IOException">TLS cannot use this kind of key.</exception>
     public SslStreamCertificateContext ToContext(SslCertificateTrust trust)
     {

@@ -8,8 +8,9 @@ namespace OrleansKv;
 /// </summary>
 internal static class TlsConnection
 {
+    /// <summary>Performs the client's TLS handshake, and returns the encrypted stream.</summary>
     /// <param name="connection">Closed if the handshake fails.</param>
-    /// <param name="options">For this connection alone.</param>
+    /// <param name="options">Modified by this call, so they must not be shared between connections.</param>
     public static async ValueTask<Stream> SecureAsync(
         Stream connection, SocketsHttpConnectionContext target, SslClientAuthenticationOptions options,
         CancellationToken cancellation)

@@ -9,7 +9,7 @@ namespace OrleansKv;
 /// <summary>What must be true of the current entry for a change to apply.</summary>
 public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
 {
-    /// <summary>Ends the message about a malformed condition.</summary>
+    /// <summary>The end of the error message for a malformed condition, which lists the accepted forms.</summary>
     internal const string TagForms =
         ", or the expected value: \"value:<percent-encoded text>\" or \"sha256:<64 hexadecimal digits>\". "
         + "A bound on an integer is \"atLeast:30\" or \"atMost:30\".";
@@ -58,7 +58,7 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     /// </summary>
     internal string? Tag { get; private init; }
 
-    /// <summary>The condition that a message describes.</summary>
+    /// <summary>Rebuilds a condition from the fields in which it was sent.</summary>
     /// <returns>Null if this program does not know it.</returns>
     internal static Condition? From(ConditionKind kind, long revision, string? tag) =>
         kind <= ConditionKind.Revision && tag is null ? new(kind, revision)
@@ -93,7 +93,7 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
         _ => throw new InvalidOperationException($"Condition {Kind} is unknown."),
     };
 
-    /// <summary>Whether it is a bound, and the value is not an integer.</summary>
+    /// <summary>Whether this is an AtLeast or AtMost condition and the value is not an integer.</summary>
     internal bool CannotCompare(Value? value) => IsBound && NumberIn(value) is null;
 
     private static long? NumberIn(Value? value) =>
@@ -115,24 +115,30 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
 /// <summary>What a condition requires. The numbers are part of the wire format.</summary>
 public enum ConditionKind : byte
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>The change applies unconditionally.</summary>
     Always = 0,
 
-    /// <summary>If-Match: *</summary>
+    /// <summary>The key must exist. Over HTTP: <c>If-Match: *</c>.</summary>
     Exists = 1,
 
-    /// <summary>If-None-Match: *</summary>
+    /// <summary>The key must not exist. Over HTTP: <c>If-None-Match: *</c>.</summary>
     Absent = 2,
 
-    /// <summary>If-Match: "revision"</summary>
+    /// <summary>The key must exist at a given revision. Over HTTP: <c>If-Match: "revision"</c>.</summary>
     Revision = 3,
 
-    /// <summary>If-Match: "value:text" or "sha256:digest"</summary>
+    /// <summary>
+    /// The key must have a given value. Over HTTP: <c>If-Match: "value:text"</c> or <c>"sha256:digest"</c>.
+    /// </summary>
     Value = 4,
 
-    /// <summary>If-Match: "atLeast:number"</summary>
+    /// <summary>
+    /// The value must be an integer at or above a bound. Over HTTP: <c>If-Match: "atLeast:number"</c>.
+    /// </summary>
     AtLeast = 5,
 
-    /// <summary>If-Match: "atMost:number"</summary>
+    /// <summary>
+    /// The value must be an integer at or below a bound. Over HTTP: <c>If-Match: "atMost:number"</c>.
+    /// </summary>
     AtMost = 6,
 }

@@ -1,17 +1,21 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Limits where one dispatch of a change may be applied, so that the node that sent it can end it without reaching the
-/// node that has it (docs/internals/protocol/owners.md, Dispatches).
+/// Limits the ballots under which a change that was forwarded to its key's owner may be applied. If the owner does not
+/// answer, the sender can use a higher ballot to ensure that the change is not applied later
+/// (docs/internals/protocol/owners.md, Dispatches).
 /// </summary>
-/// <param name="Counter">It is applied only under a term whose counter is at most this one.</param>
-/// <param name="Epoch">It is applied only in this clear epoch.</param>
+/// <param name="Counter">The highest ballot counter under which the change may be applied.</param>
+/// <param name="Epoch">The only clear epoch in which the change may be applied.</param>
 /// <param name="Mark">
-/// Its id is recorded with this time or a later one. That holds whatever the clocks show: they only choose the mark.
+/// A lower bound for the time that is recorded with the change's id. It holds even if the clocks are wrong.
 /// </param>
 internal sealed record Fence(long Counter, long Epoch, UnixTime Mark)
 {
-    /// <summary>The change is not to be applied, but looked up, under a term above the counter.</summary>
+    /// <summary>
+    /// Whether the request only asks if the change was applied. The lookup runs under a ballot above the counter, so
+    /// the forwarded change cannot be applied afterward.
+    /// </summary>
     public bool IsClosing { get; init; }
 
     public bool Admits(long counter, long epoch) => !IsClosing && counter <= Counter && epoch == Epoch;

@@ -1,7 +1,10 @@
 namespace OrleansKv;
 
-/// <summary>How recent a copy of the retry log is (docs/internals/protocol/retries.md).</summary>
-/// <param name="Revision">Of the log's key; 0: it has no value yet.</param>
+/// <summary>
+/// The version of a copy of the retry log, which lists recently retried changes so that a late first attempt is
+/// recognized (docs/internals/protocol/retries.md).
+/// </summary>
+/// <param name="Revision">The revision of the key that stores the log; 0 if it has no value yet.</param>
 /// <param name="Epoch">A clear epoch that a majority had entered before this version was written.</param>
-/// <param name="ClearedBy">They had entered it by this time; none: the store was never cleared.</param>
+/// <param name="ClearedBy">A time by which they had entered that epoch; none if the store was never cleared.</param>
 internal sealed record LogVersion(long Revision, long Epoch, UnixTime ClearedBy);

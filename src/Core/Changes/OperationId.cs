@@ -1,8 +1,8 @@
 namespace OrleansKv;
 
 /// <summary>
-/// The unique id of a change: made by a node from a random number of its start and a counter, or hashed from a client's
-/// idempotency key. The highest bit tells the two apart, so that they never collide.
+/// The unique id of a change, by which retries are recognized. A node generates it, or it is the hash of a client's
+/// idempotency key. The highest bit tells the two kinds apart, so they never collide.
 /// </summary>
 public readonly record struct OperationId(ulong High, ulong Low)
 {
@@ -12,7 +12,7 @@ public readonly record struct OperationId(ulong High, ulong Low)
     internal bool IsFromClient => (High & FromClient) != 0;
 
     /// <summary>
-    /// A new id. It is unique because each start draws another number and the counter belongs to one process.
+    /// Creates an id from a node's name, a random number that identifies its process, and a counter of that process.
     /// </summary>
     /// <param name="start">55 random bits.</param>
     public static OperationId FromNode(NodeId node, long start, long counter) =>

@@ -2,7 +2,7 @@ namespace OrleansKv;
 
 /// <summary>Allocates the operation ids of one process.</summary>
 /// <param name="start">
-/// Random, another one for each start of the process. Not the boot number: an emptied data folder counts from 1 again.
+/// A random id, new for each process. A count of restarts would not be unique: it begins again in an emptied folder.
 /// </param>
 public sealed class OperationIdAllocator(NodeId node, Guid start)
 {

@@ -3,19 +3,19 @@ namespace OrleansKv;
 /// <summary>What a change does to the current value. The numbers are part of the wire format.</summary>
 public enum ChangeKind : byte
 {
-    /// <summary>Replaces or deletes it.</summary>
+    /// <summary>Replaces or deletes the value.</summary>
     Write = 0,
 
-    /// <summary>Adds a number to it; a key without a value counts from 0.</summary>
+    /// <summary>Adds a number to the value; a key without a value counts from 0.</summary>
     Increment = 1,
 
     /// <summary>Keeps the value and replaces its expiry.</summary>
     Touch = 2,
 
-    /// <summary>Deletes it, and returns it.</summary>
+    /// <summary>Deletes the key and returns the value that it had.</summary>
     GetAndDelete = 3,
 
-    /// <summary>Adds bytes to its end; a key without a value gets them as its value.</summary>
+    /// <summary>Appends bytes to the value; a key without a value gets them as its value.</summary>
     Append = 4,
 }
 
@@ -61,7 +61,7 @@ internal static class OperationTable
             Grows = true,
         };
 
-    /// <summary>Ordered by kind. The first kind, Write, has two rows: put and delete.</summary>
+    /// <summary>All operations, ordered by kind. The first kind, Write, has two rows: put and delete.</summary>
     private static readonly OperationInfo[] Rows = [Put, Delete, Increment, Touch, GetAndDelete, Append];
 
     public static IReadOnlyList<OperationInfo> All => Rows;
@@ -82,36 +82,45 @@ internal static class OperationTable
 }
 
 /// <summary>A row of the <see cref="OperationTable"/>.</summary>
-/// <param name="Name">As "op" over HTTP, and in the metrics of a node.</param>
+/// <param name="Name">The operation's name in the HTTP parameter "op" and in the metrics of a node.</param>
 internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, Returns Returns)
 {
-    /// <summary>Its HTTP method; a POST names the operation in its query.</summary>
+    /// <summary>The operation's HTTP method. A POST names the operation in its query.</summary>
     public string Method { get; init; } = "POST";
 
     /// <summary>The operation's name in the logs and metrics of a client.</summary>
     public string CallName { get; init; } = Name;
 
-    /// <summary>Its help on the command line, if the command is made from this row.</summary>
+    /// <summary>The help text of the kv command, if that command is generated from this row.</summary>
     public string? Help { get; init; }
 
     /// <summary>The name of the JSON member that holds the number it returns.</summary>
     public string NumberName { get; init; } = "value";
 
-    /// <summary>It changes only a key that exists: without a condition, an absent key is "no such key".</summary>
+    /// <summary>Whether the key must exist. If so, an absent key is "no such key" even without a condition.</summary>
     public bool NeedsKey { get; init; }
 
-    /// <summary>It leaves no value, so it is accepted on a full disk, and for a legacy key.</summary>
+    /// <summary>
+    /// Whether the operation deletes the key. That is allowed even on a full disk, and for keys that the first release
+    /// let clients write under "_/".
+    /// </summary>
     public bool Deletes { get; init; }
 
-    /// <summary>It makes the value longer: <see cref="Change.By"/> is the node's limit on its length.</summary>
+    /// <summary>
+    /// Whether the operation makes the value longer, so that the node's limit on its length must be checked.
+    /// </summary>
     public bool Grows { get; init; }
 
-    /// <summary>It sets the expiry, so a caller must give a time to live, even if that is "never".</summary>
+    /// <summary>
+    /// Whether the operation only sets the expiry, and so needs a time to live, even if that is "never".
+    /// </summary>
     public bool NeedsTtl => Returns == Returns.Expiry;
 
     public bool Has(Takes argument) => (Takes & argument) != 0;
 
-    /// <summary>Whether the condition can ever hold for it.</summary>
+    /// <summary>
+    /// Whether the condition fits this operation: one that needs an existing key cannot require an absent one.
+    /// </summary>
     public bool Allows(Condition condition) => !NeedsKey || condition.Kind != ConditionKind.Absent;
 
     /// <summary>A change of this operation, without an id yet. Arguments that it does not take are left out.</summary>
@@ -144,7 +153,7 @@ internal enum Takes
 /// <summary>What a committed operation answers.</summary>
 internal enum Returns
 {
-    /// <summary>Over HTTP, not even a body.</summary>
+    /// <summary>No result. The HTTP response has no body.</summary>
     Nothing,
     Revision,
 

@@ -5,11 +5,12 @@ using System.Text.Unicode;
 
 namespace OrleansKv;
 
-/// <summary>Where a walk continues, at any node.</summary>
+/// <summary>The position at which any node can resume a folder listing or a range delete.</summary>
 /// <param name="After">The last key that is done.</param>
 /// <param name="Bound">In a listing, where the last folder ends. In a delete, the highest key to delete.</param>
 internal readonly record struct FolderCursor(string? After, string? Bound)
 {
+    /// <summary>Decodes a cursor.</summary>
     /// <param name="text">Null or empty: the beginning.</param>
     /// <returns>Null if the text is not a cursor.</returns>
     public static FolderCursor? Parse(string? text) => string.IsNullOrEmpty(text) ? default(FolderCursor)

@@ -15,7 +15,9 @@ public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, 
     /// <summary>The part of the bytes that histories take, including those of deleted keys.</summary>
     public long HistoryBytes { get; init; }
 
-    /// <summary>A deleted key counts with its bytes alone.</summary>
+    /// <summary>
+    /// Creates the entry of a key with a history. A deleted key adds to the bytes, but not to the key count.
+    /// </summary>
     internal static FolderEntry OfKey(string key, KeyHistory history)
     {
         var (name, value) = (Encoding.UTF8.GetByteCount(key), history.Revisions[0].Value);

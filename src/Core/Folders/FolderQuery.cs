@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv;
 
-/// <summary>Asks for the keys and folders directly below a prefix, or for the keys whose names have a part.</summary>
+/// <summary>
+/// A request for the keys and folders directly below a prefix, or for the keys whose names contain a text.
+/// </summary>
 /// <param name="Prefix">Usually that of a folder, such as "users/"; empty: the top level.</param>
 public sealed partial record FolderQuery(string Prefix = "")
 {
@@ -17,7 +19,7 @@ public sealed partial record FolderQuery(string Prefix = "")
     /// <summary>Whether entries have their number of keys and bytes. Every value below the prefix is read.</summary>
     public bool Sizes { get; init; }
 
-    /// <summary>Why it cannot be answered, apart from its prefix; null if it can.</summary>
+    /// <summary>Why the query is invalid; null if it is valid. The prefix is not checked here.</summary>
     internal string? Problem => this switch
     {
         { Separator: < ' ' or > '~' } => "The separator must be one printable ASCII character, such as '.'.",
@@ -26,7 +28,8 @@ public sealed partial record FolderQuery(string Prefix = "")
         _ => null,
     };
 
-    /// <param name="separator">Text of another length than one makes a query that has a <see cref="Problem"/>.</param>
+    /// <summary>Creates a query from unchecked input.</summary>
+    /// <param name="separator">If not exactly one character, the query has a <see cref="Problem"/>.</param>
     internal static FolderQuery Of(string prefix, string? separator, string? contains = null, bool sizes = false) =>
         new(prefix)
         {
@@ -45,7 +48,10 @@ public sealed partial record FolderQuery(string Prefix = "")
         return end < 0 ? null : key[..(end + 1)];
     }
 
-    /// <summary>It looks only backward, so all keys in a folder agree that it is one.</summary>
+    /// <summary>
+    /// Matches the default separators: a slash, or a colon that is not at the start, after a separator or in a time of
+    /// day. It looks only at preceding text, so all keys with the same prefix split at the same place.
+    /// </summary>
     [GeneratedRegex("/|(?<!^|[/:]|[0-9][T ][0-9]{2}(?::[0-9]{2})?):")]
     private static partial Regex UsualSeparator();
 }

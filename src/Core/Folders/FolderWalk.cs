@@ -3,18 +3,23 @@ using System.Runtime.CompilerServices;
 namespace OrleansKv;
 
 /// <summary>
-/// Folders, made of flat listings and single deletes. The engine runs the steps for its doors. A client runs them
-/// itself where it has no such door.
+/// Implements folder listings and range deletes on top of flat listings and single deletes. It runs in the node, or in
+/// a client whose protocol has no such calls.
 /// </summary>
 internal abstract class FolderWalk
 {
-    /// <summary>Keys in a listing after a large folder: the next one is probably large too.</summary>
+    /// <summary>
+    /// The smallest number of keys to request. Used after skipping a large folder, as the next is probably large too.
+    /// </summary>
     private const int FewestKeys = 4;
 
     /// <summary>Whether a step may read another page.</summary>
     protected virtual bool HasTime => true;
 
-    /// <summary>What is missing or empty may be an unset variable, so it never widens a delete.</summary>
+    /// <summary>
+    /// Validates the range of a delete. A missing or empty prefix or bound may come from an unset variable, so it must
+    /// never widen the delete.
+    /// </summary>
     /// <returns>Null if the range may be deleted.</returns>
     public static string? ProblemOfDelete(KeyRange range) => range switch
     {
@@ -24,7 +29,7 @@ internal abstract class FolderWalk
         _ => ListQuery.Of(range, 1).Problem,
     };
 
-    /// <summary>All entries, each once and with its whole size.</summary>
+    /// <summary>Lists the entries of all pages, and merges the parts of a folder that spans several pages.</summary>
     public async IAsyncEnumerable<FolderEntry> EntriesAsync(
         FolderQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -44,6 +49,7 @@ internal abstract class FolderWalk
         if (open is not null) yield return open;
     }
 
+    /// <summary>Deletes all keys of a range, page by page, and returns their number.</summary>
     /// <param name="report">Gets the number of deleted keys after each step.</param>
     /// <exception cref="KeyValueException">Some keys may be left.</exception>
     public async Task<long> DeleteAllAsync(KeyRange range, Action<long> report, CancellationToken cancellation)
@@ -60,8 +66,8 @@ internal abstract class FolderWalk
     }
 
     /// <summary>
-    /// One page. Without sizes it passes a folder in one step, however large. With them, the last folder may continue
-    /// as the first entry of the next page.
+    /// Reads one page of keys and folders. Without sizes, the keys inside a folder are skipped in one step. With sizes,
+    /// the last folder may continue as the first entry of the next page.
     /// </summary>
     /// <param name="cursor">Valid for <see cref="FolderCursor.Parse"/>.</param>
     public virtual async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
@@ -122,7 +128,7 @@ internal abstract class FolderWalk
             var (top, below) = await ListAsync(backward, sizes: false, cancellation).ConfigureAwait(false);
             highest = top is [var last] ? last.Name : below ?? next;
         }
-        // Without its head, a sequence would issue its positions again.
+        // Keep the keys that hold the last positions of sequences, or those positions would be issued again.
         var keepsHeads = SequenceKeys.PrefixOfHead(range.Prefix) is null;
         var keys = page.Select(key => key.Name).TakeWhile(IsWanted)
             .Where(key => !keepsHeads || SequenceKeys.PrefixOfHead(key) is null).ToArray();
@@ -134,8 +140,9 @@ internal abstract class FolderWalk
         bool IsWanted(string key) => highest is null || KeyOrder.Instance.Compare(key, highest) <= 0;
     }
 
+    /// <summary>Deletes the given keys, each independently of the others.</summary>
     /// <returns>
-    /// Done: how many keys precede the first failure. Of several failures, one whose outcome is unknown.
+    /// The number of keys deleted, the number before the first failure, and a failure, preferably an unknown outcome.
     /// </returns>
     public async Task<(int Deleted, int Done, WriteResult? Failure)> DeleteEachAsync(
         string[] keys, CancellationToken cancellation)
@@ -149,7 +156,7 @@ internal abstract class FolderWalk
             or WriteResult.ConditionFailed or WriteResult.Unknown { RetryFailedCondition: true };
     }
 
-    /// <summary>A page of a flat listing, with its cursor. It throws if there is none.</summary>
+    /// <summary>Reads one page of a flat listing, with the cursor of the next. Throws if the listing fails.</summary>
     protected abstract Task<(FolderEntry[] Keys, string? Next)> ListAsync(
         ListQuery query, bool sizes, CancellationToken cancellation);
 

@@ -8,7 +8,9 @@ internal static class HistoryJson
     /// <summary>What a client says about a node that lacks histories.</summary>
     public const string Unsupported = "The node runs a release before 0.6, which keeps no histories: upgrade it.";
 
-    /// <summary>These names are part of the API. Each stands at the number of its kind or cut.</summary>
+    /// <summary>
+    /// The JSON names of revision kinds and history cuts, in the order of their numbers. They are part of the API.
+    /// </summary>
     private static readonly string[]
         Kinds = ["put", "delete", "expire"],
         Cuts = ["none", "no-policy", "count", "age", "size", "purge", "taken", "full-disk"];
@@ -77,7 +79,9 @@ internal static class HistoryJson
     public static string[] ReadNames(JsonElement json, string member) =>
         json.TryGetProperty(member, out var names) ? [.. names.EnumerateArray().Select(name => name.GetString()!)] : [];
 
-    /// <summary>A cause that only a newer node knows is read as the most general one.</summary>
+    /// <summary>
+    /// Parses a history. A "cut" that only a newer node knows is read as the most general one, NoPolicy.
+    /// </summary>
     public static KeyHistory ReadHistory(JsonElement json)
     {
         var cut = Array.IndexOf(Cuts, ValueJson.Text(json, "cut"));

@@ -17,7 +17,7 @@ public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = nul
     /// <summary>In a list of policies: when the prefix first got one, or the last clear if that was later.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>Why it cannot be set, apart from its prefix; null if it can.</summary>
+    /// <summary>Why the count or the age is invalid; null if both are valid.</summary>
     internal string? Problem =>
         Count is < 1 or > Limits.HistoryRevisions ? $"A history keeps 1 to {Limits.HistoryRevisions:N0} revisions."
         : Age < TimeSpan.FromSeconds(1) || Age > Limits.TimeToLive ? "The age of a history is 1 second to 100 years."

@@ -16,7 +16,7 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>The time of the read by the clocks of the nodes; null if the node does not say.</summary>
     internal DateTimeOffset? StoreTime { get; init; }
 
-    /// <summary>Whether some of the stored revisions are hidden.</summary>
+    /// <summary>Whether some stored revisions were left out because the policy no longer keeps them.</summary>
     internal bool HasHiddenPast { get; init; }
 
     /// <summary>The history as a backup holds it; empty if the key has none.</summary>
@@ -55,13 +55,16 @@ public enum RevisionKind
 /// <summary>Why a history reaches no further back. The numbers are stored, and sent between processes.</summary>
 public enum HistoryCut
 {
-    /// <summary>The oldest revision created the key. Nothing is known of a key that had its name long before.</summary>
+    /// <summary>
+    /// Nothing was dropped: the oldest revision created the key. A key of the same name that was deleted long before
+    /// leaves no trace.
+    /// </summary>
     None = 0,
 
     /// <summary>No policy covered the key when the earlier revisions were replaced, or none covers it now.</summary>
     NoPolicy = 1,
 
-    /// <summary>The policy keeps no more revisions.</summary>
+    /// <summary>The policy's limit on the number of revisions was reached.</summary>
     Count = 2,
 
     /// <summary>The earlier revisions are older than the policy allows.</summary>

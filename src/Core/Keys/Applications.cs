@@ -10,10 +10,12 @@ internal static class Applications
 {
     public const string Prefix = Key.SystemPrefix + "apps/";
 
-    /// <summary>The longest key of an application. With the prefix and the longest name it is still a key.</summary>
+    /// <summary>
+    /// The longest key of an application, in bytes. Leaves room for the stored prefix within the key limit.
+    /// </summary>
     public const int KeyBytes = 900;
 
-    /// <summary>What the keys begin with that <see cref="IsTransient"/> means.</summary>
+    /// <summary>The prefix of keys that describe running silos, which a restore skips.</summary>
     public const string Transient = "cluster/";
 
     /// <summary>What the keys of reminders begin with. A restore creates them last.</summary>
@@ -22,7 +24,9 @@ internal static class Applications
     /// <summary>The prefix of the keys of streams.</summary>
     public const string Streams = "streams/";
 
-    /// <summary>What the keys begin with that own the chunks of a large state. They sort after the states.</summary>
+    /// <summary>
+    /// The prefix of the records that own the chunks of large grain states. They sort after the states.
+    /// </summary>
     public const string Generations = "~generations/";
 
     /// <summary>The prefix of the markers of migrated states. A restore creates them after the states.</summary>
@@ -36,7 +40,7 @@ internal static class Applications
         "The keys of an application cannot be cleared in one step: list and delete them, or run "
         + "'kv clear --application NAME'.";
 
-    /// <summary>With a number from 1 to 15, the application that is that database of the Redis port.</summary>
+    /// <summary>The prefix of the application names that hold Redis databases 1 to 15, as in "redis.db3".</summary>
     public const string RedisDatabase = "redis.db";
 
     private const int LongestName = 63;
@@ -47,7 +51,7 @@ internal static class Applications
 
     public static string PrefixOf(string name) => $"{Prefix}{name}/";
 
-    /// <summary>Whether a stored key, or a prefix of stored keys, is in the range.</summary>
+    /// <summary>Whether a stored key, or a prefix of stored keys, lies under "_/apps/".</summary>
     public static bool Contain(string text) => text.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Splits "_/apps/shop/k" into "shop" and "k". The rest may be empty.</summary>
@@ -85,7 +89,7 @@ internal static class Applications
         && rest.StartsWith(Transient, StringComparison.Ordinal)
         && !name.StartsWith(RedisDatabase, StringComparison.Ordinal);
 
-    /// <summary>Whether the text is what an application can have stored.</summary>
+    /// <summary>Whether the text is "_/apps/NAME/KEY" with a valid application name and key.</summary>
     public static bool IsStoredKey(string text) =>
         TrySplit(text, out _, out var rest) && Key.TryCreate(rest, out var key, out _) && Fits(key);
 }

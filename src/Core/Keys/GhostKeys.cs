@@ -16,7 +16,10 @@ public sealed class GhostKeys
 {
     private readonly int[] _hashes;
 
-    /// <param name="capacity">Keys; the table has twice as many slots, so that few keys share one.</param>
+    /// <summary>Creates an empty list.</summary>
+    /// <param name="capacity">
+    /// The number of keys to remember. The table has at least twice as many slots, to keep collisions rare.
+    /// </param>
     public GhostKeys(int capacity) =>
         _hashes = new int[BitOperations.RoundUpToPowerOf2((uint)Math.Max(1, capacity) * 2)];
 
@@ -38,7 +41,7 @@ public sealed class GhostKeys
         return true;
     }
 
-    /// <summary>Never 0, which marks an empty slot. Unlike that of a string, it is the same in every process.</summary>
+    /// <summary>A hash of the key that is the same in every process. Never 0, which marks an empty slot.</summary>
     private static int Hash(Key key) =>
         (int)Crc32C.Of(MemoryMarshal.AsBytes(key.Text.AsSpan())) is var hash and not 0 ? hash : 1;
 

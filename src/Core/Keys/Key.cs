@@ -22,8 +22,8 @@ public readonly record struct Key
     internal bool IsSystem => IsOfSystem(Text);
 
     /// <summary>
-    /// Whether it has the reserved prefix and the store does not use it. The first release let Orleans clients write
-    /// such keys. They are ordinary keys that can only be read, deleted and restored.
+    /// Whether the key begins with the reserved "_/" but is not a system key. The first release let Orleans clients
+    /// write such keys. They are ordinary keys that can only be read, deleted and restored.
     /// </summary>
     internal bool IsLegacy => Text.StartsWith(SystemPrefix, StringComparison.Ordinal) && !IsSystem;
 
@@ -42,7 +42,10 @@ public readonly record struct Key
         return false;
     }
 
-    /// <summary>Creates an ordinary key or a legacy key: for reads, deletes, and positions in a listing.</summary>
+    /// <summary>
+    /// Like <see cref="TryCreate"/>, but also accepts the keys that the first release let clients write under "_/". For
+    /// reads, deletes, and positions in a listing.
+    /// </summary>
     internal static bool TryCreateExisting(string? text, out Key key, out KeyError error)
     {
         if (!TryCreateAny(text, out key, out error) || !key.IsSystem) return error == KeyError.None;
@@ -56,8 +59,8 @@ public readonly record struct Key
         TryCreateExisting(text, out var key, out _) ? key : From(text, paramName);
 
     /// <summary>
-    /// Whether a key or a prefix is in a range that the store uses. A range that is added here hides the legacy keys in
-    /// it, and needs a feature level.
+    /// Whether a key or a prefix lies in a range of system keys. Adding a range hides any keys that clients of the
+    /// first release wrote there, and needs a new feature level.
     /// </summary>
     internal static bool IsOfSystem(string text) =>
         text.StartsWith(SystemPrefix, StringComparison.Ordinal)
@@ -74,9 +77,11 @@ public readonly record struct Key
         return true;
     }
 
+    /// <summary>Validates the text and creates a key from it.</summary>
     /// <exception cref="ArgumentException">The text is not a key; the message says why.</exception>
     public static Key From(string text) => From(text, nameof(text));
 
+    /// <summary>Validates the text and creates a key from it.</summary>
     /// <param name="paramName">The parameter of the caller that the exception names.</param>
     /// <exception cref="ArgumentNullException">The text is null.</exception>
     /// <exception cref="ArgumentException">The text is not a key; the message says why.</exception>
@@ -125,19 +130,20 @@ public enum KeyError
     /// <summary>The key is empty, or null.</summary>
     Empty,
 
-    /// <summary>It is longer than <see cref="Limits.KeyBytes"/> bytes of UTF-8.</summary>
+    /// <summary>The text is longer than <see cref="Limits.KeyBytes"/> bytes of UTF-8.</summary>
     TooLong,
 
-    /// <summary>It contains an unpaired surrogate, which UTF-8 cannot encode.</summary>
+    /// <summary>The text contains an unpaired surrogate, which UTF-8 cannot encode.</summary>
     NotUnicode,
 
-    /// <summary>It begins with "_/": such keys belong to the store itself.</summary>
+    /// <summary>The text begins with "_/", which is reserved for the store itself.</summary>
     Reserved,
 }
 
 /// <summary>The messages of <see cref="KeyError"/>.</summary>
 public static class KeyErrors
 {
+    /// <summary>Describes the error.</summary>
     /// <returns>A sentence for the user; empty for <see cref="KeyError.None"/>.</returns>
     public static string Message(this KeyError error) => error switch
     {

@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>Some keys, and the order in which they are listed. Keys compare by their UTF-8 bytes.</summary>
+/// <summary>A range of keys, and the order in which they are listed. Keys compare by their UTF-8 bytes.</summary>
 public sealed record KeyRange
 {
     /// <summary>Only keys with this prefix; empty: all keys.</summary>
@@ -12,6 +12,6 @@ public sealed record KeyRange
     /// <summary>Only keys below this one; null: no upper bound. It need not exist.</summary>
     public string? To { get; init; }
 
-    /// <summary>The highest key comes first. The bounds keep their meaning.</summary>
+    /// <summary>Whether the highest key comes first. <see cref="From"/> is still the lower bound.</summary>
     public bool Descending { get; init; }
 }

@@ -8,7 +8,9 @@ namespace OrleansKv;
 /// </summary>
 public static class SequenceKeys
 {
-    /// <summary>Followed by the prefix, it is the head of a sequence: the key that holds its last position.</summary>
+    /// <summary>
+    /// The prefix of head keys: "_sequences/jobs/" holds the last position issued in the sequence "jobs/".
+    /// </summary>
     internal const string Heads = "_sequences/";
 
     private const int Digits = 20;
@@ -21,6 +23,7 @@ public static class SequenceKeys
         return string.Create(CultureInfo.InvariantCulture, $"{prefix}{position:D20}");
     }
 
+    /// <summary>Extracts the position from the key of an entry.</summary>
     /// <returns>Null if the key is not that of an entry of this sequence.</returns>
     public static long? PositionOf(string prefix, string key)
     {
@@ -35,7 +38,7 @@ public static class SequenceKeys
 
     internal static string HeadOf(string prefix) => Heads + prefix;
 
-    /// <returns>Null if the key is not the head of a sequence.</returns>
+    /// <summary>The prefix of the sequence whose last position this key holds; null for any other key.</summary>
     internal static string? PrefixOfHead(string key) =>
         key.StartsWith(Heads, StringComparison.Ordinal) ? key[Heads.Length..] : null;
 
@@ -43,14 +46,16 @@ public static class SequenceKeys
     internal static string? PrefixOfEntry(string key) =>
         key.Length > Digits && key[..^Digits] is var prefix && PositionOf(prefix, key) is not null ? prefix : null;
 
-    /// <summary>Whether a saved head may replace the current one: a sequence never goes backward.</summary>
+    /// <summary>
+    /// Whether a sequence's last position from a backup is ahead of the current one, and so may replace it.
+    /// </summary>
     internal static bool Advances(Value saved, Value current) => PositionIn(saved) > (PositionIn(current) ?? -1);
 
-    /// <returns>Null if the value is not that of a head.</returns>
+    /// <summary>Parses the stored last position of a sequence; null if the value is not a position.</summary>
     internal static long? PositionIn(Value head) =>
         long.TryParse(head.Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var last) ? last : null;
 
-    /// <returns>Null if a sequence can have this prefix.</returns>
+    /// <summary>Why a sequence cannot have this prefix; null if it can.</summary>
     internal static string? ProblemOf(string prefix) =>
         prefix.Length == 0 ? "A sequence needs a prefix, such as 'jobs/'."
         : prefix.StartsWith(Heads, StringComparison.Ordinal) || Heads.StartsWith(prefix, StringComparison.Ordinal)

@@ -18,7 +18,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     /// <summary>What the page consists of.</summary>
     public ListMode Mode { get; init; }
 
-    /// <summary>Whether a node that knows only prefixes can answer it.</summary>
+    /// <summary>Whether the query is a simple ascending listing by prefix, which older nodes can answer too.</summary>
     internal bool IsPlain => string.IsNullOrEmpty(From) && To is null && !Descending && Mode == ListMode.Keys;
 
     /// <summary>The request for the first page of a range.</summary>
@@ -42,7 +42,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
         return this;
     }
 
-    /// <summary>Why members that are valid by themselves do not make a request; null if they do.</summary>
+    /// <summary>Why the limit, the mode or the combination of bounds is invalid; null if they are valid.</summary>
     internal string? Problem => this switch
     {
         { Limit: < 1 or > Limits.PageKeys } => $"A page has 1 to {Limits.PageKeys} keys.",

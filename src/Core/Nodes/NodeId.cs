@@ -18,6 +18,7 @@ public readonly record struct NodeId(byte Number) : IComparable<NodeId>
         return true;
     }
 
+    /// <summary>Parses a name such as "A" or "b".</summary>
     /// <exception cref="FormatException">The text is not one letter.</exception>
     public static NodeId Parse(string text) => TryParse(text, out var node)
         ? node

@@ -4,8 +4,8 @@ using System.Text;
 namespace OrleansKv;
 
 /// <summary>
-/// Highest random weight: every node computes the same owner of a key from the same set of nodes, and a node that
-/// joins or leaves moves only its own share. Clients compute it too, to save a hop.
+/// Rendezvous hashing: every node computes the same owner of a key from the same set of nodes, and when a node joins or
+/// leaves, only its own keys move. Clients compute the owner too, to save a hop.
 /// </summary>
 internal static class Rendezvous
 {
@@ -25,7 +25,7 @@ internal static class Rendezvous
     }
 
     /// <summary>
-    /// Orders the nodes, differently for each key and equally at every node. The owner is the heaviest.
+    /// The node's hash weight for a key, the same in every process. The node with the highest owns the key.
     /// </summary>
     public static ulong Weight(Key key, NodeId node) => Weight(Hash(key.Text), node);
 

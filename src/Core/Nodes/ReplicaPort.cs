@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>The port at which the nodes reach each other, as a client sees it that was given the wrong port.</summary>
+/// <summary>Lets a client recognize that it has connected to the nodes' peer port instead of the HTTP port.</summary>
 internal static class ReplicaPort
 {
     /// <summary>The body of the 404 with which it answers. Clients recognize it, so it must not change.</summary>

@@ -7,7 +7,9 @@ namespace OrleansKv;
 /// <param name="Lease">The key of the silo's lease, if the notice applies only once that key has expired.</param>
 internal sealed record SiloNotice(string Silo, string Problem, string Advice, string? Lease = null)
 {
-    /// <summary>All clusters of a service share it, and a restore leaves it out.</summary>
+    /// <summary>
+    /// The key prefix of all notices. All clusters of an Orleans service share it, and a restore skips it.
+    /// </summary>
     public const string Prefix = Applications.Transient + "~notices/";
 
     /// <summary>The prefix of reports of lost states, which outlast their silos.</summary>

@@ -5,8 +5,8 @@ using System.IO.Compression;
 namespace OrleansKv;
 
 /// <summary>
-/// What the key of a state holds if the state is too large for a value: the compressed state, or where its chunks are.
-/// docs/large-states.md has the bytes.
+/// The value stored under a grain state's key if the state exceeds the value limit: either the compressed state, or a
+/// reference to its chunks. docs/large-states.md describes the format.
 /// </summary>
 /// <param name="Length">The length of the serialized state.</param>
 /// <param name="Checksum">CRC-32C of the serialized state.</param>
@@ -14,13 +14,15 @@ namespace OrleansKv;
 /// <param name="Inline">The compressed state, if there are no chunks.</param>
 internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int Chunks, ReadOnlyMemory<byte> Inline)
 {
-    /// <summary>No serializer's output gets this type, so a head is never mistaken for a state.</summary>
+    /// <summary>
+    /// The media type of a head. No serializer uses it, so a head is never mistaken for a plain state.
+    /// </summary>
     public const string MediaType = "application/vnd.orleanskv.state";
 
-    /// <summary>The most bytes of any head's state, which bounds what a reader allocates.</summary>
+    /// <summary>The largest state that a head may declare, in bytes. Bounds what a reader allocates.</summary>
     public const int LongestState = 256 * 1024 * 1024;
 
-    /// <summary>Half of a value, so that other writes do not wait long behind one.</summary>
+    /// <summary>The size of a chunk: half the value limit, so that other writes do not wait long behind one.</summary>
     private const int ChunkBytes = Limits.ValueBytes / 2;
 
     private const int FixedBytes = 36;
@@ -28,13 +30,20 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
     /// <summary>Brotli's fast mode, with its default window.</summary>
     private const int Quality = 1, Window = 22;
 
-    /// <summary>A placeholder whose writer has died expires. It outlasts any write that makes progress.</summary>
+    /// <summary>
+    /// The time to live of a placeholder, in case its writer dies. Longer than any write that makes progress.
+    /// </summary>
     public static readonly TimeSpan PlaceholderLife = TimeSpan.FromMinutes(10);
 
-    /// <summary>Takes the key of a state that has never been written, and reads as no state.</summary>
+    /// <summary>
+    /// An empty head that reserves the key during the first write of a state. Readers treat it as no state.
+    /// </summary>
     public static Value Placeholder { get; } = new StateHead(0, 0, Guid.Empty, 0, default).ToValue();
 
-    /// <summary>Neither JSON nor Orleans' binary format begins like this, so an older provider fails on it.</summary>
+    /// <summary>
+    /// The signature of a head. Neither JSON nor Orleans' binary format begins like this, so an older provider fails
+    /// instead of misreading it.
+    /// </summary>
     private static ReadOnlySpan<byte> Magic => [0xFF, 0xFF, 0x4F, 0x4B, 0x56, 0x53, 0x54, 0x31];
 
     public static string ChunksOf(Guid generation) => $"_chunks/{generation:N}/";
@@ -45,6 +54,7 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
 
     public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
 
+    /// <summary>Decodes a head.</summary>
     /// <param name="value">A value whose type is <see cref="MediaType"/>.</param>
     /// <returns>Null if its format is unknown.</returns>
     public static StateHead? Of(Value value)
@@ -60,7 +70,8 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
         return null;
     }
 
-    /// <returns>The head, and the chunks that it lacks a <see cref="Generation"/> for.</returns>
+    /// <summary>Compresses a state and splits it into chunks. A single chunk is stored inside the head.</summary>
+    /// <returns>The head and the chunks. If there are any, the caller must set the <see cref="Generation"/>.</returns>
     public static (StateHead Head, IReadOnlyList<ReadOnlyMemory<byte>> Chunks) Pack(ReadOnlySpan<byte> state)
     {
         var head = new StateHead(state.Length, Crc32C.Of(state), Guid.Empty, 0, default);

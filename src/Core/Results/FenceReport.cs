@@ -1,6 +1,9 @@
 namespace OrleansKv;
 
-/// <summary>The answer to a change that its fence has kept out: a chosen entry that does not have its id.</summary>
+/// <summary>
+/// Reports that a forwarded change was not applied because of its <see cref="Fence"/>. It describes a chosen entry of
+/// the key that does not contain the change's id.
+/// </summary>
 /// <param name="Counter">The ballot counter of the term under which the entry is chosen.</param>
 /// <param name="Epoch">The clear epoch of the entry.</param>
 /// <param name="Horizon">How far back the ids of the entry reach.</param>

@@ -1,8 +1,10 @@
 namespace OrleansKv;
 
-/// <summary>How far back the changes of a key are known by their ids.</summary>
+/// <summary>
+/// How far back a key remembers the ids of its changes. A retry of an older change cannot be recognized.
+/// </summary>
 /// <param name="Revision">Changes above this revision are known.</param>
-/// <param name="Time">None of the others was recorded with a later time.</param>
+/// <param name="Time">An upper bound on the recorded times of the forgotten changes.</param>
 internal readonly record struct IdHorizon(long Revision, UnixTime Time)
 {
     /// <summary>Whether every change that was recorded with this time or a later one is known.</summary>

@@ -7,13 +7,16 @@ namespace OrleansKv;
 /// </remarks>
 public abstract class KeyValueException(string message) : Exception(message)
 {
-    /// <summary>Orleans sends an exception only if it was given a prefix of its namespace.</summary>
+    /// <summary>
+    /// The namespace to register with Orleans, which serializes only exceptions from allowed namespaces.
+    /// </summary>
     internal const string Namespace = nameof(OrleansKv);
 }
 
 /// <summary>The condition failed; nothing was changed.</summary>
 public sealed class ConditionFailedException : KeyValueException
 {
+    /// <summary>Creates the exception for a key and its current revision.</summary>
     /// <param name="revision">Null if the key has no value.</param>
     public ConditionFailedException(string key, long? revision)
         : base(revision is null
@@ -78,6 +81,7 @@ public sealed class IncrementRefusedException(string reason) : KeyValueException
 /// </summary>
 public sealed class RequestRefusedException : KeyValueException
 {
+    /// <summary>Creates the exception from the HTTP status, problem type and detail of a node's answer.</summary>
     /// <param name="detail">The reason, for people.</param>
     public RequestRefusedException(int status, string? type, string detail)
         : base($"{detail} ({status}{(type is null ? "" : " " + type)})")

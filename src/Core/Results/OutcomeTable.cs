@@ -8,7 +8,7 @@ namespace OrleansKv;
 /// </summary>
 internal static class OutcomeTable
 {
-    /// <summary>Ends a node's answer about an unknown outcome.</summary>
+    /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
 
     /// <summary>The answer for a change that may be among those whose results the entry has dropped.</summary>
@@ -82,8 +82,8 @@ internal static class OutcomeTable
         Metric: "unknown");
 
     /// <summary>
-    /// Not a 504: clients and proxies retry those, and this change must not be retried. In the messages of grains
-    /// it shares its number with the row above, and has a flag.
+    /// An unknown outcome whose retry would not be recognized. Its status is 500, because clients and proxies retry a
+    /// 504. Grain messages give it the number of any unknown outcome, plus a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
         Wire: 17, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
@@ -100,6 +100,7 @@ internal static class OutcomeTable
         OfUnknown, OfForgotten,
     ];
 
+    /// <summary>Finds the table row of a failed change, and extracts its revision or reason.</summary>
     /// <param name="result">Not committed.</param>
     public static Failure Describe(WriteResult result) => result switch
     {
@@ -124,7 +125,9 @@ internal static class OutcomeTable
         return null;
     }
 
-    /// <summary>An outcome that this program does not know is an unknown outcome.</summary>
+    /// <summary>
+    /// Finds the outcome for a number in a grain message. An unrecognized number counts as an unknown outcome.
+    /// </summary>
     public static OutcomeInfo FromGrain(int number, bool isForgotten)
     {
         foreach (var row in Rows)
@@ -133,7 +136,9 @@ internal static class OutcomeTable
         return OfUnknown;
     }
 
-    /// <summary>By the problem type, or else by the status: an overloaded node has not applied the change.</summary>
+    /// <summary>
+    /// Finds the outcome of an HTTP response by its problem type, or else by its status. A 429 means not applied.
+    /// </summary>
     /// <param name="type">Without the common prefix.</param>
     /// <returns>Null if the answer is not the outcome of a change: a refused request, or an internal error.</returns>
     public static OutcomeInfo? FromHttp(int status, string? type)

@@ -21,7 +21,7 @@ public abstract record ReadResult
         /// </summary>
         internal DateTimeOffset? StoreTime { get; init; }
 
-        /// <summary>Whether both reads found the same, at whatever time.</summary>
+        /// <summary>Compares two results, ignoring when they were read.</summary>
         public bool Equals(Found? other) => other is not null && Value == other.Value && Revision == other.Revision
             && ExpiresAt == other.ExpiresAt && Confirmed == other.Confirmed;
 
@@ -29,7 +29,9 @@ public abstract record ReadResult
         public override int GetHashCode() => HashCode.Combine(Value, Revision, ExpiresAt, Confirmed);
 
         /// <summary>Adds the <see cref="StoreTime"/>.</summary>
-        /// <param name="store">Shows 1970 until the node has measured the clocks of a majority.</param>
+        /// <param name="store">
+        /// The cluster's clock. Shows 1970 until the node has measured the clocks of a majority.
+        /// </param>
         internal Found Dated(TimeProvider store) =>
             ExpiresAt is not null && store.GetUtcNow() is var now && now > DateTimeOffset.UnixEpoch
                 ? this with { StoreTime = now }

@@ -3,6 +3,7 @@ namespace OrleansKv;
 /// <summary>Turns results into exceptions, for callers that expect success.</summary>
 public static class ResultExtensions
 {
+    /// <summary>Throws unless the change was committed.</summary>
     /// <param name="key">The key, for the message of the exception.</param>
     /// <returns>The committed change.</returns>
     /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
@@ -14,7 +15,7 @@ public static class ResultExtensions
         throw failure.Outcome.Exception(failure, key);
     }
 
-    /// <summary>For changes of a key that must exist, where "there is no such key" is a regular answer.</summary>
+    /// <summary>Throws unless the change was committed or the key does not exist.</summary>
     /// <param name="key">The key, for the message of the exception.</param>
     /// <returns>False when there is no such key.</returns>
     /// <exception cref="KeyValueException">
@@ -23,6 +24,7 @@ public static class ResultExtensions
     public static bool FoundOrThrow(this WriteResult result, string key) =>
         result is not WriteResult.ConditionFailed { Revision: null } && result.OrThrow(key) is not null;
 
+    /// <summary>Throws unless the read was answered.</summary>
     /// <returns>The value with its revision; null when there is no such key.</returns>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
     public static ReadResult.Found? OrThrow(this ReadResult result) => result switch

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OrleansKv;
 
-/// <summary>A committed change as members of a JSON object, by what its operation returns.</summary>
+/// <summary>Writes and reads the result of a committed change as JSON. The operation determines the members.</summary>
 internal static class ResultJson
 {
     public static void Write(Utf8JsonWriter json, Key key, OperationInfo operation, WriteResult.Committed committed)

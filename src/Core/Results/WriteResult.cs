@@ -9,7 +9,7 @@ public abstract record WriteResult
     {
     }
 
-    /// <summary>Chosen, and synced to the disks of a majority.</summary>
+    /// <summary>The change has taken effect, and is synced to the disks of a majority.</summary>
     /// <param name="Revision">The key's revision after the change.</param>
     /// <param name="Created">The key had no value before.</param>
     /// <param name="Number">
@@ -26,7 +26,10 @@ public abstract record WriteResult
     /// <param name="Revision">The current revision; null when the key has no value.</param>
     public sealed record ConditionFailed(long? Revision) : WriteResult
     {
-        /// <summary>The condition held, but the value is overdue: the change is judged again (rule R19).</summary>
+        /// <summary>
+        /// Whether the condition held, but on a value past its expiry. The node then expires the value and evaluates
+        /// the change again (rule R19).
+        /// </summary>
         internal bool IsOverdue { get; init; }
     }
 
@@ -49,7 +52,10 @@ public abstract record WriteResult
     /// <summary>Definitely not applied, and will not be applied later. Safe to retry.</summary>
     public sealed record NotApplied(string Reason) : WriteResult
     {
-        /// <summary>Not null: the fence of the dispatch kept it out, and another one may follow (rule R68).</summary>
+        /// <summary>
+        /// Set if a forwarded change was stopped by the ballot or epoch limit of its <see cref="Fence"/>. The sender
+        /// may then forward it again (rule R68).
+        /// </summary>
         internal FenceReport? Fenced { get; init; }
 
         internal Cause Cause { get; init; }
@@ -61,7 +67,9 @@ public abstract record WriteResult
     /// </summary>
     public sealed record InsufficientStorage(string Reason) : WriteResult;
 
-    /// <summary>May have taken effect, or may still: an accept was sent and no majority answered.</summary>
+    /// <summary>
+    /// The change may have taken effect, or may still: it was sent to the replicas, but no majority answered.
+    /// </summary>
     public sealed record Unknown(string Reason) : WriteResult
     {
         /// <summary>
@@ -71,14 +79,17 @@ public abstract record WriteResult
         public bool IsForgotten { get; init; }
 
         /// <summary>
-        /// A client's retry failed its condition, so the store had ruled out an earlier attempt (rule R60). If the
-        /// condition names a revision that the key once had, no attempt can be applied later either.
+        /// Whether the client retried the change and the retry failed its condition, which means that no earlier
+        /// attempt had been applied (rule R60). If the condition names a past revision of the key, none can be applied
+        /// later either.
         /// </summary>
         internal bool RetryFailedCondition { get; init; }
     }
 }
 
-/// <summary>Why a change was not applied, where the node that proposed it acts on that. It is never sent.</summary>
+/// <summary>
+/// Why a change was not applied, for the cases that the proposing node handles itself. Never sent to others.
+/// </summary>
 internal enum Cause
 {
     Other,
@@ -86,12 +97,16 @@ internal enum Cause
     /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
     Locked,
 
-    /// <summary>The change must be looked up in a newer retry log (rule R105).</summary>
+    /// <summary>
+    /// The node's copy of the retry log is too old to tell whether the change was already retried (rule R105).
+    /// </summary>
     RetryLogIsBehind,
 
-    /// <summary>The change is a retry that cannot be noted (rule R104).</summary>
+    /// <summary>The change is a retry, and the retry log has no room to record it (rule R104).</summary>
     RetryLogIsFull,
 
-    /// <summary>The change of a guest must go to the owner of the key (rule R110).</summary>
+    /// <summary>
+    /// This node does not own the key and has met contention, so it must forward the change to the owner (rule R110).
+    /// </summary>
     AskOwner,
 }

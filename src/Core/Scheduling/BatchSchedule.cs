@@ -1,19 +1,23 @@
 namespace OrleansKv;
 
 /// <summary>
-/// The order of a batch, wherever it runs: different keys concurrently, the operations on one key one after the other,
-/// and all of them within one deadline.
+/// Schedules the operations of a batch: different keys concurrently, the operations on one key in order, and all of
+/// them within one deadline.
 /// </summary>
 internal static class BatchSchedule
 {
-    /// <summary>Concurrent operations: a batch is one client among others.</summary>
+    /// <summary>The default concurrency of a batch, limited so that it does not crowd out other clients.</summary>
     public const int Concurrent = 32;
 
-    /// <summary>Timers fire a few milliseconds early. What began in that rest would end as unknown.</summary>
+    /// <summary>
+    /// The least time that must remain to start an operation. Timers fire a few milliseconds early, and an operation
+    /// started in that gap would end with an unknown outcome.
+    /// </summary>
     private static readonly TimeSpan LeastTime = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="run">Gets the time that is left.</param>
-    /// <param name="notBegun">The result of an operation for which none is left.</param>
+    /// <summary>Runs the operations of a batch within a time limit.</summary>
+    /// <param name="run">Runs one operation, given the time that is left.</param>
+    /// <param name="notBegun">Creates the result of an operation that was not started in time.</param>
     /// <param name="concurrent">The most operations at a time.</param>
     /// <returns>The results, in the order of the operations.</returns>
     public static async Task<TResult[]> RunAsync<T, TResult>(

@@ -1,15 +1,15 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Gathers waiting work. Each key has one round at a time, and the items that arrive during a round share the next one,
-/// in the order of their arrival. An item that meets no other starts immediately.
+/// Batches work per key. Each key has a queue (its lane) and runs one batch (a round) at a time. Items that arrive
+/// during a round form the next one, in order. An item for an idle key starts immediately.
 /// </summary>
-/// <param name="joins">Whether one more item fits into a round that has some; null: all do.</param>
+/// <param name="joins">Whether one more item fits into a nonempty round; null if there is no limit.</param>
 internal sealed class Lanes<TKey, TItem>(Func<List<TItem>, TItem, bool>? joins = null)
     where TKey : notnull
     where TItem : IWaiter
 {
-    /// <summary>A lane exists while its rounds run. It is also the lock.</summary>
+    /// <summary>The waiting items of each key that has work in progress. Also the lock for these queues.</summary>
     private readonly Dictionary<TKey, Queue<TItem>> _lanes = [];
 
     public int WaitingIn(TKey key)
@@ -17,6 +17,7 @@ internal sealed class Lanes<TKey, TItem>(Func<List<TItem>, TItem, bool>? joins =
         lock (_lanes) return _lanes.GetValueOrDefault(key)?.Count ?? 0;
     }
 
+    /// <summary>Queues an item for its key.</summary>
     /// <returns>Whether the lane was idle: then the caller must start <see cref="RunAsync"/>.</returns>
     public bool Add(TKey key, TItem item)
     {
@@ -28,15 +29,18 @@ internal sealed class Lanes<TKey, TItem>(Func<List<TItem>, TItem, bool>? joins =
         }
     }
 
-    /// <summary>Runs rounds until nothing waits.</summary>
-    /// <param name="round">Ends all its items. If it throws, those that are left get the exception.</param>
+    /// <summary>Processes the key's queue, one batch at a time, until it is empty.</summary>
+    /// <param name="round">
+    /// Must complete all items of a batch. If it throws, unfinished items get the exception.
+    /// </param>
     public async Task RunAsync(TKey key, Func<List<TItem>, Task> round)
     {
         while (TakeRound(key) is { Count: > 0 } items)
         {
             try
             {
-                // Leaves the scheduler of a grain, but not the context by which the simulation orders all work.
+                // Continue outside a grain's scheduler, but keep a synchronization context: the simulation uses one to
+                // order all work.
                 await round(items).ConfigureAwait(SynchronizationContext.Current is not null);
             }
             catch (Exception e)
@@ -46,7 +50,9 @@ internal sealed class Lanes<TKey, TItem>(Func<List<TItem>, TItem, bool>? joins =
         }
     }
 
-    /// <summary>Called during a round: removes the items that wait behind it.</summary>
+    /// <summary>
+    /// Removes and returns the items queued for the key. Call it only while a batch of that key is running.
+    /// </summary>
     public TItem[] TakeWaiting(TKey key)
     {
         lock (_lanes)
@@ -71,7 +77,7 @@ internal sealed class Lanes<TKey, TItem>(Func<List<TItem>, TItem, bool>? joins =
     }
 }
 
-/// <summary>A task completion source in a lane.</summary>
+/// <summary>A queued work item that can be failed with an exception, such as a task completion source.</summary>
 internal interface IWaiter
 {
     bool TrySetException(Exception exception);

@@ -1,15 +1,15 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Admits callers that each name some keys, first come, first served, so that at most so many are admitted for a key.
-/// A caller joins all its queues in one step, so two never wait for each other.
+/// A first-come, first-served semaphore over sets of keys, which admits at most <c>width</c> callers per key. A caller
+/// joins the queues of all its keys atomically, so callers cannot deadlock.
 /// </summary>
 internal sealed class Turns<T>(int width, TimeProvider time)
     where T : notnull
 {
     private readonly Dictionary<T, List<Turn>> _queues = [];
 
-    /// <summary>The callers that are admitted or wait.</summary>
+    /// <summary>The number of callers that are admitted or waiting.</summary>
     public int Count
     {
         get
@@ -18,15 +18,16 @@ internal sealed class Turns<T>(int width, TimeProvider time)
         }
     }
 
-    /// <summary>Whether any caller has named one of these keys, and has not left.</summary>
+    /// <summary>Whether any caller holds or waits for one of these keys.</summary>
     public bool IsAnyNamed(IEnumerable<T> keys)
     {
         lock (_queues) return keys.Any(_queues.ContainsKey);
     }
 
+    /// <summary>Queues the caller for all its keys.</summary>
     /// <param name="keys">Distinct.</param>
-    /// <param name="patience">In milliseconds.</param>
-    /// <returns>It keeps its places until it is disposed, admitted or not.</returns>
+    /// <param name="patience">How long to wait for admission, in milliseconds.</param>
+    /// <returns>The caller's place in the queues, which must be disposed even if the wait times out.</returns>
     public Turn Enter(IReadOnlyList<T> keys, long patience)
     {
         var turn = new Turn(this, keys);
@@ -61,11 +62,13 @@ internal sealed class Turns<T>(int width, TimeProvider time)
             }
     }
 
-    /// <summary>Its task says whether it was admitted in time.</summary>
+    /// <summary>
+    /// A caller's place in the queues. Its task returns true on admission, and false after a timeout.
+    /// </summary>
     internal sealed class Turn(Turns<T> turns, IReadOnlyList<T> keys)
         : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
     {
-        /// <summary>The queues in which it is not among the first.</summary>
+        /// <summary>The number of keys for which this caller is still waiting.</summary>
         public int Blocked { get; set; }
 
         public ITimer? Limit { get; set; }

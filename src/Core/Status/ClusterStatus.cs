@@ -1,5 +1,6 @@
 namespace OrleansKv;
 
+/// <summary>The status of the cluster, as seen by the node that answers the request.</summary>
 /// <param name="Node">The node that answers the request.</param>
 /// <param name="Silo">
 /// "up"; "starting"; "down": the node serves without grains and retries; "none": the cluster file has no membership.
@@ -37,7 +38,7 @@ public sealed record ClusterStatus(
     /// </summary>
     public string? ProblemCode { get => field ?? ReleasedTexts.CodeOfProblem(Node, Problem); init; }
 
-    /// <summary>A status shows only the first problem that it is given.</summary>
+    /// <summary>Returns the status with this problem, unless it already has one: only the first is shown.</summary>
     /// <param name="text">Null if the node does not have this problem.</param>
     internal ClusterStatus OrProblem(string code, string? text) =>
         Problem is null && text is not null ? this with { Problem = text, ProblemCode = code } : this;
@@ -51,8 +52,8 @@ public sealed record ClusterStatus(
     public string? ExpiringAuthority { get; init; }
 
     /// <summary>
-    /// What the node that answers may send and store. It is raised once all nodes run a program that knows the next
-    /// level; older programs can then no longer take part. Null if it is not known.
+    /// The version of the formats and messages that the answering node may use. It is raised once all nodes run a
+    /// release that knows the next level; older releases can then no longer join. Null if it is not known.
     /// </summary>
     public int? FeatureLevel { get; init; }
 
@@ -72,8 +73,8 @@ public sealed record ClusterStatus(
     public IReadOnlyDictionary<string, long>? RefusedRedisCommands { get; init; }
 
     /// <summary>
-    /// How often that port has carried out a command in several steps because it could not be atomic, by name, since
-    /// the start of the process. Null without that port.
+    /// How often the Redis port has split a command into steps because it could not run atomically, by command name,
+    /// since the start of the process. Null without that port.
     /// </summary>
     public IReadOnlyDictionary<string, long>? SplitRedisCommands { get; init; }
 
@@ -95,7 +96,9 @@ public sealed record ClusterStatus(
     /// <summary>Names a key whose transaction lock the node has failed to release; null if there is none.</summary>
     public string? StuckLock { get; init; }
 
-    /// <summary>The last step of the store's time that the node has seen since its start; null: none.</summary>
+    /// <summary>
+    /// The last jump of the cluster's clock that the node has seen since its start; null if there was none.
+    /// </summary>
     public TimeStep? TimeStep { get; init; }
 
     /// <summary>The node that answers was removed from the cluster, and serves no keys.</summary>
@@ -106,7 +109,7 @@ public sealed record ClusterStatus(
     /// </summary>
     public string? FileProblem { get; init; }
 
-    /// <summary>Null if the node that answers was removed, or runs an older release.</summary>
+    /// <summary>The status of backups; null if the node that answers was removed, or runs an older release.</summary>
     public BackupStatus? Backup { get; init; }
 
     /// <summary>
@@ -129,7 +132,7 @@ public sealed record BackupStatus(DateTimeOffset? Last, bool Overdue, BackupSche
 /// <param name="Problem">Why the last attempt failed; null if it did not.</param>
 public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? Newest, string? Problem);
 
-/// <summary>A step of the time by which keys expire: the clocks of most nodes were set.</summary>
+/// <summary>A jump of the time by which keys expire, caused by setting the clocks of most nodes.</summary>
 /// <param name="Seconds">The size of the step; negative for a step back.</param>
 /// <param name="AgoSeconds">How long ago the node saw it.</param>
 public sealed record TimeStep(double Seconds, double AgoSeconds);
@@ -200,6 +203,7 @@ public sealed record ProcessStatus(
     int Pid, double UptimeSeconds, long MemoryBytes, long Requests, double? OwnedShare,
     int? ActiveGrains = null);
 
+/// <summary>The status of one node, as seen by the node that answers the request.</summary>
 /// <param name="State">
 /// "self", "up", "suspected", "unreachable", "not a voter", or "joining": its new disk is being filled.
 /// </param>
@@ -236,7 +240,9 @@ public sealed record NodeStatus(
     /// <summary>Where Orleans clients reach it, host:port; null if it has no silo.</summary>
     public string? Gateway { get; init; }
 
-    /// <summary>Its newest silo; null if it has had none, or the silo of the node that answers is not up.</summary>
+    /// <summary>
+    /// The node's newest silo; null if it has had none, or the silo of the node that answers is not up.
+    /// </summary>
     public SiloMembership? Membership { get; init; }
 }
 

@@ -1,11 +1,13 @@
 namespace OrleansKv;
 
-/// <summary>What a read may show.</summary>
+/// <summary>The consistency level of a read.</summary>
 public enum Consistency
 {
-    /// <summary>The newest chosen entry; linearizable. The default.</summary>
+    /// <summary>The read sees every change that was committed before it began. The default.</summary>
     Linearizable,
 
-    /// <summary>The entry of this node's replica: it may be stale, or may never have been chosen.</summary>
+    /// <summary>
+    /// The read uses only this node's replica. The value may be stale, or may never have been committed.
+    /// </summary>
     Local,
 }

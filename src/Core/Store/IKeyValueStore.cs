@@ -15,8 +15,7 @@ public interface IKeyValueStore
 
     /// <summary>Deletes everything, atomically, in constant time.</summary>
     /// <param name="revisionFloor">
-    /// Every revision of every key after it is above this number, at most <see cref="Limits.RevisionFloor"/>; 0: as
-    /// they would be otherwise.
+    /// A number that all later revisions will exceed, at most <see cref="Limits.RevisionFloor"/>; 0 sets no such bound.
     /// </param>
     ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken);
 

@@ -47,7 +47,10 @@ internal static class CheckedJson
             || kind == typeof(ConfiguredValueTaskAwaitable) || kind == typeof(ConfiguredValueTaskAwaitable<>);
     }
 
-    /// <summary>A contract that was built by hand, outside its options, is used as it is.</summary>
+    /// <summary>
+    /// Returns the JSON contract with the checks for lost content added. A contract that was built by hand, outside its
+    /// options, is returned unchanged.
+    /// </summary>
     private static JsonTypeInfo WithChecks(JsonTypeInfo type) =>
         type.Options is { TypeInfoResolver: not null } options && options.TryGetTypeInfo(type.Type, out var usual)
         && usual == type

@@ -25,7 +25,7 @@ namespace OrleansKv;
 internal sealed class Discriminators(
     JsonTypeInfo declared, Type element, int depth, string property, JsonDerivedType[] tags)
 {
-    /// <summary>Ends the search for the element of a collection class that contains itself.</summary>
+    /// <summary>The deepest nesting of collections to examine, because a collection type may contain itself.</summary>
     private const int MaxDepth = 8;
 
     private static readonly ConditionalWeakTable<JsonTypeInfo, Discriminators?> Known = [];
@@ -45,7 +45,10 @@ internal sealed class Discriminators(
         return Encoding.UTF8.GetBytes(json.ToJsonString(declared.Options));
     }
 
-    /// <summary>Removes the discriminators first: the derived type may refuse or collect unknown members.</summary>
+    /// <summary>
+    /// Reads the JSON after removing the discriminators, which the derived type might reject or collect as unknown
+    /// members.
+    /// </summary>
     /// <exception cref="JsonException">The bytes are not JSON of the declared type.</exception>
     public object? Deserialize(ReadOnlySpan<byte> stored)
     {

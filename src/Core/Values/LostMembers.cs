@@ -16,7 +16,7 @@ namespace OrleansKv;
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed member is not checked.")]
 internal sealed class LostMembers
 {
-    /// <summary>Objects that are equal down to this depth count as equal: they may refer to each other.</summary>
+    /// <summary>The depth at which a comparison stops and assumes equality, because objects may form cycles.</summary>
     private const int ComparedDepth = 5;
 
     private readonly JsonTypeInfo _contract;
@@ -55,7 +55,10 @@ internal sealed class LostMembers
         return property is { Get: not null, Set: null, AssociatedParameter: null } && !isPopulated;
     }
 
-    /// <summary>The serializer writes only the members of the declared type.</summary>
+    /// <summary>
+    /// Describes a member of a derived type that would be lost because the serializer writes only the declared type;
+    /// null if there is none.
+    /// </summary>
     private string? FindDerived(Type actual)
     {
         var declared = _contract.Type;
@@ -81,7 +84,8 @@ internal sealed class LostMembers
             return $"JSON drops the field {type}.{dropped.Name}: make it a property, mark it [JsonInclude] or "
                 + "[JsonIgnore], or set IncludeFields in the JSON options.";
         if (_named.Count == 0) return $"{type} has no public properties: add some, or a JsonConverter.";
-        // Without a copy, a read of this type fails with an error, and another type can read the whole JSON.
+        // If the type cannot be read back at all, nothing is lost silently: reading it fails with an error, and another
+        // type can still read the whole JSON.
         return copy is not null && _onlyWritten.FirstOrDefault(p => Differs(p.Get!, value, copy)) is { } lost
             ? $"{type}.{NameOf(lost)} would not be read back: give it a public setter, a constructor parameter or "
                 + $"[JsonInclude], or add a JsonConverter for {type}. If it is only written, pass "
@@ -89,7 +93,10 @@ internal sealed class LostMembers
             : null;
     }
 
-    /// <summary>A property that changes by itself, such as an age, has lost nothing.</summary>
+    /// <summary>
+    /// Whether a property differs between an object and its deserialized copy. A property that changes between two
+    /// reads, such as an age, is ignored.
+    /// </summary>
     private static bool Differs(Func<object, object?> get, object value, object copy)
     {
         var first = get(value);

@@ -109,7 +109,9 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(ContentType, Bytes.Length);
 
-    /// <summary>The value of a slot, which may be longer than that of any other key.</summary>
+    /// <summary>
+    /// Wraps the commit record of a transaction, which may exceed the usual limit on a value's length.
+    /// </summary>
     internal static Value OfRecord(ReadOnlyMemory<byte> bytes) => new(default, Binary) { Bytes = bytes };
 
     private static Value OfJson<T>(T value, byte[] json)

@@ -11,7 +11,9 @@ namespace OrleansKv;
 /// </summary>
 internal static class ValueJson
 {
-    /// <summary>The deepest JSON value: our reader needs one bit per level, but other parsers are recursive.</summary>
+    /// <summary>
+    /// The maximum nesting of a JSON value. Our reader could handle more, but other parsers are recursive.
+    /// </summary>
     public const int Depth = 1000;
 
     /// <summary>Options that allow the deepest value and the levels around it.</summary>
@@ -46,7 +48,7 @@ internal static class ValueJson
     }
 
     /// <summary>Writes a value that is to be stored: what claims to be JSON must be JSON.</summary>
-    /// <exception cref="JsonException">It is not.</exception>
+    /// <exception cref="JsonException">The media type is JSON, but the bytes are not.</exception>
     public static void WriteToStore(Utf8JsonWriter json, Value value)
     {
         if (!IsJson(value.ContentType))
@@ -113,7 +115,10 @@ internal static class ValueJson
             ? value.GetString()
             : null;
 
-    /// <summary>A value that was not stored over HTTP may only claim to be JSON, and would break the answer.</summary>
+    /// <summary>
+    /// Whether the bytes are valid JSON. A value that was not stored over HTTP may have the JSON media type without
+    /// being JSON, and would corrupt the response.
+    /// </summary>
     private static bool IsWellFormed(ReadOnlySpan<byte> bytes)
     {
         try

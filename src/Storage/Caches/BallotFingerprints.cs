@@ -24,12 +24,14 @@ internal sealed class BallotFingerprints(int slots)
     private const int Ways = 8;
     private const int BallotBytes = (4 * sizeof(long)) + 1; // counter, node, boot, seq, epoch
 
-    /// <summary>Bits of a change number in a slot: a million changes a second use them up in eight years.</summary>
+    /// <summary>
+    /// The bits available for a change number: enough for a million changes a second for eight years.
+    /// </summary>
     private const int ChangeBits = 48;
 
     /// <summary>
-    /// Pinned, to keep it off the large object heap. The collector lets the garbage there grow about as large as what
-    /// is live, so backups and large values would take the memory of the table a second time.
+    /// The hash table. Pinned, to keep it off the large object heap: the collector lets garbage there grow about as
+    /// large as the live data, which would double the table's cost in memory.
     /// </summary>
     private readonly Slot[] _slots =
         GC.AllocateArray<Slot>(Math.Max(1, (slots + Ways - 1) / Ways) * Ways, pinned: true);
@@ -39,10 +41,12 @@ internal sealed class BallotFingerprints(int slots)
 
     public int Slots => _slots.Length;
 
-    /// <summary>The change number up to which the ballots of older rows were added.</summary>
+    /// <summary>The change number up to which the ballots of existing rows have been loaded into this table.</summary>
     public long LoadedUpTo { get; set; }
 
-    /// <summary>Adds a ballot without its row, unless the key has a slot or its bucket is full.</summary>
+    /// <summary>
+    /// Records a row's ballot without having read the row, unless the key is already known or its bucket is full.
+    /// </summary>
     public void Add(Key key, Ballot accepted, long epoch)
     {
         var bucket = BucketOf(key, out var tag);
@@ -60,22 +64,26 @@ internal sealed class BallotFingerprints(int slots)
         var at = IndexOf(bucket, tag);
         if (row?.Register is not { Entry: { } entry } register)
         {
+            // A leftover fingerprint would confirm an entry that this replica no longer has.
             if (at >= 0) bucket[at] = default;
             return;
         }
         if (at < 0) at = IndexOf(bucket, 0);
         if (at < 0) at = _victim++ & (Ways - 1);
-        // A stand-in has no lock, so LiveKeys would not see that one is released.
-        var change = register.IsOverwritable && entry.Lock is null && row.Change < 1L << ChangeBits ? row.Change : 0;
+        // Change number 0 forces a read before the next overwrite. Without it, an accept could miss a later promise
+        // (R67), and LiveKeys would not see that a lock is released, since a placeholder row has no lock.
+        var mayOverwriteUnread = register.IsOverwritable && entry.Lock is null;
+        var change = mayOverwriteUnread && row.Change < 1L << ChangeBits ? row.Change : 0;
         bucket[at].Details = ((ulong)change << 16) | ((ulong)SizeClass(row.Bytes) << 8) | tag;
         Volatile.Write(ref bucket[at].Fingerprint, Hash(key, register.Accepted, entry.Epoch));
     }
 
     public bool Contains(Key key, Ballot accepted, long epoch) => !Find(key, accepted, epoch).IsEmpty;
 
+    /// <summary>Creates a placeholder for a row, so that an accept can overwrite it without reading the disk.</summary>
     /// <returns>
-    /// A stand-in with the change number and about the size of the row, if that is known to be overwritable and to hold
-    /// the entry of this ballot and epoch; otherwise null.
+    /// A row with the real change number and approximate size; null unless the real row is known to hold this ballot
+    /// and epoch, and to be safe to overwrite unread.
     /// </returns>
     public StoredRow? StandIn(Key key, Ballot accepted, long epoch) =>
         Find(key, accepted, epoch) is [{ Change: > 0 } slot]
@@ -90,7 +98,9 @@ internal sealed class BallotFingerprints(int slots)
         return -1;
     }
 
-    /// <summary>A floating-point number of 5 + 3 bits: at most an eighth too low.</summary>
+    /// <summary>
+    /// Packs a size into a byte, as a 5-bit exponent and a 3-bit fraction. Rounds down by at most an eighth.
+    /// </summary>
     private static byte SizeClass(int bytes)
     {
         var shift = Math.Max(0, BitOperations.Log2((uint)bytes) - 3);
@@ -99,7 +109,7 @@ internal sealed class BallotFingerprints(int slots)
 
     private static int SizeOf(byte sizeClass) => (8 | (sizeClass & 7)) << (sizeClass >> 3);
 
-    /// <returns>The slot; empty if there is none.</returns>
+    /// <summary>Finds the table entry whose fingerprint matches; returns an empty span if there is none.</summary>
     private ReadOnlySpan<Slot> Find(Key key, Ballot accepted, long epoch)
     {
         var bucket = BucketOf(key, out var tag);
@@ -109,7 +119,10 @@ internal sealed class BallotFingerprints(int slots)
             : default;
     }
 
-    /// <param name="tag">Never 0, which marks an empty slot. A bucket has each tag at most once.</param>
+    /// <summary>The bucket to which a key hashes.</summary>
+    /// <param name="tag">
+    /// A hash byte that identifies the key within its bucket. Never 0, which marks an empty slot.
+    /// </param>
     private Span<Slot> BucketOf(Key key, out byte tag)
     {
         var hash = (uint)key.GetHashCode();
@@ -139,7 +152,7 @@ internal sealed class BallotFingerprints(int slots)
         public ulong Fingerprint;
         public ulong Details;
 
-        /// <summary>0: the row must be read before it is overwritten.</summary>
+        /// <summary>The row's change number; 0 if the row must be read before it is overwritten.</summary>
         public readonly long Change => (long)(Details >> 16);
 
         public readonly byte SizeClass => (byte)(Details >> 8);

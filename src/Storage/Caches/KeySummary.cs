@@ -4,25 +4,33 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The file that carries <see cref="LiveKeys"/> to the next start, which would otherwise read every record to find out
-/// the same. After a crash it is a little out of date: then the totals come from the last commit, and only the rows
-/// that were stored since the file are read. It is only a cache, and ignored if it is missing or damaged.
+/// Saves <see cref="LiveKeys"/> in a file, so that the next start need not read every record to rebuild it. After a
+/// crash the file is slightly stale: the totals then come from the last commit, and only the rows stored since the save
+/// are read. The file is only a cache, and is ignored if it is missing or damaged.
 /// </summary>
-/// <remarks>An index of deleted keys would need one more row for each lock, promise and deletion.</remarks>
+/// <remarks>
+/// The alternative, an index of deleted keys, would cost one more row for each lock, promise and deletion.
+/// </remarks>
 internal sealed class KeySummary(string folder, Guid disk)
 {
     public const string FileName = "store.keys";
 
-    /// <summary>Fewer rows are read within a second of the start.</summary>
+    /// <summary>
+    /// The fewest rows for which a shutdown saves the file. A start counts fewer rows within a second.
+    /// </summary>
     internal const int MinRows = 10_000;
 
-    /// <summary>Bytes of rows between two saves.</summary>
+    /// <summary>The minimum number of committed bytes between two saves.</summary>
     internal const long Interval = 16 << 20;
 
-    /// <summary>A large file is saved less often, so that it is at most this part of what is written.</summary>
+    /// <summary>
+    /// Commits must write this many times the file's size before it is saved again, to bound the overhead.
+    /// </summary>
     private const int LargestShare = 8;
 
-    /// <summary>A start that would have to read more leaves the counting to the background.</summary>
+    /// <summary>
+    /// The most bytes that a start reads to update a stale file. Beyond that, rows are counted in the background.
+    /// </summary>
     private const long MaxUnsaved = 8 * Interval;
     private const long SmallestRow = 256;
 
@@ -31,14 +39,17 @@ internal sealed class KeySummary(string folder, Guid disk)
     private long _unsaved;
     private long _fileBytes;
 
-    /// <summary>Called by the writer after each commit, which does not wait for the file.</summary>
+    /// <summary>
+    /// Counts a commit's bytes, and starts a background save if one is due. Called by the writer thread.
+    /// </summary>
     public void Committed(PreparedCommit commit, long bytes, LiveKeys keys)
     {
         // Erased rows count too, or a crash would leave them in the filter for good.
         _unsaved += commit.Survivors is null ? Math.Max(bytes, commit.After.Count * SmallestRow) : MaxUnsaved;
         if (_unsaved < Math.Max(Interval, LargestShare * _fileBytes) || !_saving.IsCompleted) return;
         if (commit.State.Totals is null || Encode(commit.State, keys) is not { } file) return;
-        (_unsaved, _fileBytes) = (0, file.Length);
+        _unsaved = 0;
+        _fileBytes = file.Length;
         _saving = Task.Factory.StartNew(
             () => Write(file), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
@@ -48,7 +59,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     public void Settle() => _saving.Wait();
 #pragma warning restore RS0030
 
-    /// <summary>At a stop, and after a load.</summary>
+    /// <summary>Saves the file synchronously, at shutdown or after a backup has been loaded.</summary>
     /// <param name="state">Read before <paramref name="keys"/> is: a commit in between makes the file outdated.</param>
     public void SaveLast(CommittedState state, LiveKeys keys)
     {
@@ -56,7 +67,8 @@ internal sealed class KeySummary(string folder, Guid disk)
             Write(file);
     }
 
-    /// <param name="started">With the commit of this start.</param>
+    /// <summary>Loads the file at startup, and updates it with the rows that were stored after it was saved.</summary>
+    /// <param name="started">The store's state, including the commit that recorded this start.</param>
     /// <returns>What is known of the rows; possibly that all of them have to be counted.</returns>
     public LiveKeys Load(RocksDatabase database, CommittedState started)
     {
@@ -73,7 +85,7 @@ internal sealed class KeySummary(string folder, Guid disk)
         }
         catch (StoreException)
         {
-            // The count meets it again, and then it is recorded.
+            // The background count will hit the same error, and record any damage.
         }
         _unsaved = started.Count == 0 ? 0 : MaxUnsaved; // due as soon as the rows are counted
         return new(isComplete: started.Count == 0);
@@ -98,7 +110,9 @@ internal sealed class KeySummary(string folder, Guid disk)
         {
             if (!File.Exists(_path)) return null;
             var from = RecordEnvelope.Open(File.ReadAllBytes(_path));
-            var (owner, commits, change) = (from.Guid(), from.Number(), from.Number());
+            var owner = from.Guid();
+            var commits = from.Number();
+            var change = from.Number();
             if (owner == disk && commits < started.Commits) return (commits, change, LiveKeys.Read(ref from));
             File.Delete(_path); // one that is ahead would later pass for an earlier state
             return null;
@@ -127,7 +141,7 @@ internal sealed class KeySummary(string folder, Guid disk)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The next start reads more records.
+            // The file is only a cache: without it, the next start reads more records.
         }
     }
 }

@@ -5,23 +5,25 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// What is known of all rows without reading them: how many keys have a value, which ones may have none, and the
-/// highest ballot and revision. After a start without a <see cref="KeySummary"/> the rows are read once, in the order
-/// of their changes, and every commit corrects the result.
+/// In-memory statistics of all rows: how many keys have a value, which ones may have none, and the highest ballot and
+/// revision. Every commit updates them. After a start without a <see cref="KeySummary"/>, they are rebuilt by reading
+/// all rows once, in the order of their changes.
 /// </summary>
-/// <param name="isComplete">The store is new: there is nothing to count.</param>
+/// <param name="isComplete">False if the existing rows still have to be counted.</param>
 internal sealed class LiveKeys(bool isComplete)
 {
     private const int Page = 500;
 
-    /// <summary>This many stale rows in the filter cost 3% of the keys a needless read.</summary>
+    /// <summary>
+    /// The most erased rows tolerated in the filter of valueless keys. This many cost 3% of the keys a needless read.
+    /// </summary>
     internal const int MaxStale = 1 << 17;
 
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// A counting filter of the rows without a value: 4 MiB, of which only pages that were used take memory. With a
-    /// million tombstones it is wrong about a fifth of the other keys, which are then read.
+    /// A counting Bloom filter, with one hash, of the rows that are locked or have no value. Only the touched pages of
+    /// its 4 MiB take memory. With a million tombstones, a fifth of the other keys are false positives, and are read.
     /// </summary>
     private readonly byte[] _valueless = new byte[1 << 22];
 
@@ -41,7 +43,7 @@ internal sealed class LiveKeys(bool isComplete)
     /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
     private long _counted = isComplete ? long.MaxValue : 0;
 
-    /// <summary>Null: not all rows have been counted yet.</summary>
+    /// <summary>The totals over all rows; null until all rows have been counted.</summary>
     public KeyTotals? Totals
     {
         get
@@ -63,7 +65,7 @@ internal sealed class LiveKeys(bool isComplete)
 
     private bool IsComplete => _counted == long.MaxValue;
 
-    /// <summary>What <see cref="TryWrite"/> has written.</summary>
+    /// <summary>Decodes the totals and the filter that <see cref="TryWrite"/> has encoded.</summary>
     public static LiveKeys Read(ref ByteReader from)
     {
         var keys = new LiveKeys(isComplete: true) { _totals = KeyTotals.Read(ref from) };
@@ -77,6 +79,7 @@ internal sealed class LiveKeys(bool isComplete)
         return keys;
     }
 
+    /// <summary>Encodes the totals and the filter.</summary>
     /// <returns>False if not all rows have been counted.</returns>
     public bool TryWrite(ByteWriter to)
     {
@@ -125,7 +128,10 @@ internal sealed class LiveKeys(bool isComplete)
         }
     }
 
-    /// <summary>For a key that had a row after so many erasures. False: it has no value, or it may not.</summary>
+    /// <summary>
+    /// Whether a key that a scan has found is known to have an unlocked value; false if unsure. The caller passes
+    /// <see cref="Erasures"/> from before the scan, because a row that was erased since has left the filter.
+    /// </summary>
     public bool IsKnownToHaveValue(Key key, long erasures)
     {
         lock (_lock) return IsComplete && erasures == _erasures && _totals.Cleared == 0 && Slot(key) == 0;
@@ -142,7 +148,7 @@ internal sealed class LiveKeys(bool isComplete)
         foreach (var row in since) Filter(row, +1);
     }
 
-    /// <summary>Called before the commit is written.</summary>
+    /// <summary>Registers a commit that is about to be written, so that a concurrent count allows for it.</summary>
     /// <returns>The totals after it; null if not all rows have been counted.</returns>
     public KeyTotals? Begin(PreparedCommit commit)
     {
@@ -153,12 +159,14 @@ internal sealed class LiveKeys(bool isComplete)
         }
     }
 
-    /// <summary>Called after the commit was written, and before it is published.</summary>
+    /// <summary>Applies a commit to the statistics, after it is written and before readers can see it.</summary>
     public void Add(PreparedCommit commit)
     {
         lock (_lock)
         {
             _writing = null;
+            // An erased row leaves the filter, so a scan that has already found its key would take it for a live value.
+            // The counter tells such scans to read their rows instead.
             if (commit.Survivors is not null || commit.After.Exists(row => row.Register is null)) _erasures++;
             if (IsComplete) AddToAll(commit);
             else AddWhileCounting(commit);
@@ -208,7 +216,8 @@ internal sealed class LiveKeys(bool isComplete)
     }
 
     /// <summary>
-    /// Adds a commit while the rows are still being counted. The commit is no sweep, which needs the totals.
+    /// Applies a commit while the rows are still being counted. It cannot be a bulk erase (<see cref="Sweep"/>), which
+    /// needs complete totals.
     /// </summary>
     private void AddWhileCounting(PreparedCommit commit)
     {

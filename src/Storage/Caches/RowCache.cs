@@ -26,7 +26,10 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private const int ProbationShare = 4; // part of the capacity, in addition to it
     private const int ProbationRowBytes = 2048;
 
-    /// <summary>Each collection copies the rows that are in probation, and the node pauses meanwhile.</summary>
+    /// <summary>
+    /// The most rows in the probation area. Kept small because each garbage collection copies them while the node
+    /// pauses.
+    /// </summary>
     private const int MaxProbation = 1024;
     private const int SmallRow = 512;
     private const int MinBallots = 16 * 1024;
@@ -40,21 +43,28 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private readonly Lock _lock = new();
     private volatile BallotFingerprints _ballots = new(Math.Min(fingerprints, MinBallots));
 
-    /// <summary>The misses of ballots since their table was last fitted. Not exact: threads may overwrite it.</summary>
+    /// <summary>
+    /// Failed ballot lookups since the last <see cref="Fit"/>. Approximate, because threads update it without a lock.
+    /// </summary>
     private long _misses;
     private long _bytes;
 
-    /// <summary>The keys that were committed since ballots began to be read; null while none are.</summary>
+    /// <summary>
+    /// The keys committed while <see cref="LoadBallots"/> reads a page, which is stale for them; null at other times.
+    /// </summary>
     private HashSet<Key>? _replaced;
 
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Whether a larger table of ballots would be used. Rows that are only copied need none.</summary>
+    /// <summary>
+    /// Whether enough ballot lookups have failed to justify a larger table. Rows that are only copied from peers cause
+    /// no lookups.
+    /// </summary>
     public bool MissesBallots => _misses > MinBallots;
 
     /// <summary>
-    /// Enlarges the table of ballots if the store has outgrown it. The new one begins empty, and takes its memory page
-    /// by page. Not while a commit begins or ends.
+    /// Enlarges the table of ballots if the store has outgrown it. The new table starts empty, and takes memory only as
+    /// it fills. The lock keeps this apart from the beginning and the end of a commit.
     /// </summary>
     public void Fit(long rows)
     {
@@ -68,7 +78,8 @@ internal sealed class RowCache(long capacity, int fingerprints)
 
     /// <summary>Adds the ballots of some more rows to the table, without their records. One call at a time.</summary>
     /// <param name="epoch">
-    /// The present clear epoch. An older entry is then labeled wrongly, but readers name only ballots of this epoch.
+    /// The current clear epoch. An entry of an older epoch is then labeled wrongly, which is harmless: readers ask only
+    /// about ballots of the current one.
     /// </param>
     /// <param name="changes">See <see cref="IAcceptorStore.Changes"/>.</param>
     /// <returns>False if the table has those of all rows, as far as they fit.</returns>
@@ -78,6 +89,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         if (table.LoadedUpTo == long.MaxValue) return false;
         lock (_lock) _replaced = [];
         var page = changes(table.LoadedUpTo, LoadedAtOnce);
+        // Skip keys that were committed since the read began: their old ballot would confirm a stale entry.
         foreach (var row in page)
             lock (_lock)
                 if (!row.Accepted.IsNone && !_replaced.Contains(row.Key))
@@ -87,6 +99,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         return true;
     }
 
+    /// <summary>Looks a key up in the cache, without taking the lock.</summary>
     /// <param name="row">Null when the key is known to be absent.</param>
     /// <returns>False when nothing is known.</returns>
     public bool TryGet(Key key, out StoredRow? row)
@@ -133,6 +146,8 @@ internal sealed class RowCache(long capacity, int fingerprints)
     {
         lock (_lock)
         {
+            // A commit may have replaced the row since it was read. Caching the old one would make the acceptor forget
+            // a promise or an accepted entry (R3, R4).
             if (!isCurrent()) return;
             _ballots.Set(key, row);
             if (!_rows.ContainsKey(key)) Admit(new(key, row, RowSize.Of(key, row?.Register)));
@@ -140,7 +155,9 @@ internal sealed class RowCache(long capacity, int fingerprints)
     }
 
     /// <summary>Replaces what is known of a key by the row that the writer committed.</summary>
-    /// <param name="admits">False if no client has used the key.</param>
+    /// <param name="admits">
+    /// Whether to add the row if it is not cached yet. False for rows that are copied from peers.
+    /// </param>
     public void Replace(Key key, StoredRow? row, bool admits = true)
     {
         var bytes = RowSize.Of(key, row?.Register);
@@ -153,19 +170,24 @@ internal sealed class RowCache(long capacity, int fingerprints)
             if (wasJustRead) Volatile.Write(ref probation, null);
             if (!_rows.TryGetValue(key, out var cached))
             {
-                // A read and the write that follows it are one use.
+                // A read and the write that follows it count as one use, so the row is not promoted.
                 if (wasJustRead && bytes <= ProbationRowBytes) Volatile.Write(ref probation, new(key, row, bytes));
                 else if (admits) Admit(new(key, row, bytes));
                 return;
             }
             _bytes += bytes - cached.Bytes;
-            (cached.Row, cached.Bytes, cached.IsReferenced) = (row, bytes, true);
+            cached.Row = row;
+            cached.Bytes = bytes;
+            cached.IsReferenced = true;
             if (bytes > capacity / LargestShare) Remove(cached);
             while (_bytes > capacity) Evict();
         }
     }
 
-    /// <summary>Forgets all rows after a sweep. Their fingerprints stay: they are of an older clear epoch.</summary>
+    /// <summary>
+    /// Empties the cache after a <see cref="Sweep"/>. The ballot fingerprints can stay: those of the erased rows are of
+    /// an older clear epoch.
+    /// </summary>
     public void Clear()
     {
         lock (_lock)

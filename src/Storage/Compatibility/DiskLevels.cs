@@ -1,20 +1,24 @@
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The feature levels from which releases can read parts of a store. A disk that waits for its upgrade still commits
-/// its starts and its configuration, and must stay usable by the release that wrote it (rule R146).
+/// The feature level at which each part of the disk format was introduced. A disk below that level still commits its
+/// starts and its configuration, but must stay readable by the release that wrote it (rule R146).
 /// </summary>
 public static class DiskLevels
 {
-    /// <summary>A joint configuration, or one that does not name the disk.</summary>
+    /// <summary>
+    /// The first level that can store a change of voters in progress, or a configuration without this disk.
+    /// </summary>
     public const int VoterChanges = 3;
 
-    /// <summary>The file with the summary of the keys.</summary>
+    /// <summary>The first level that saves key statistics in the file store.keys.</summary>
     public const int Summaries = 3;
 
-    /// <summary>The number of keys in every commit.</summary>
+    /// <summary>The first level that stores the number of keys in every commit.</summary>
     public const int Totals = 4;
 
-    /// <summary>The census in every commit (rule R129).</summary>
+    /// <summary>
+    /// The first level that stores a <see cref="KeyCensus"/>, for comparing replicas, in every commit (rule R129).
+    /// </summary>
     public const int Censuses = 5;
 }

@@ -40,7 +40,8 @@ internal sealed class CompactionLimit : IDisposable
             .Sum(line => long.Parse(line.AsSpan(line.LastIndexOf(' ')), CultureInfo.InvariantCulture)) << 20;
     }
 
-    /// <param name="free">Bytes of the disk.</param>
+    /// <summary>Limits compactions to the space that is free now.</summary>
+    /// <param name="free">The free bytes on the disk.</param>
     public void Adjust(long free) => rocksdb_sst_file_manager_set_max_allowed_space_usage(
         Handle, rocksdb_sst_file_manager_get_total_size(Handle) + (ulong)(Excess + free));
 

@@ -6,11 +6,13 @@ namespace OrleansKv.Storage;
 
 /// <summary>Sums and maxima over all rows of a store. The maxima do not fall when a row is removed.</summary>
 /// <param name="Epoch">The clear epoch.</param>
-/// <param name="HighestRevision">The highest revision of the floor, and of the rows that a backup has.</param>
+/// <param name="HighestRevision">
+/// The highest revision of all erased rows, and of the rows that a backup includes.
+/// </param>
 /// <param name="Count">Keys that have a value, without system keys.</param>
 /// <param name="OfApplications">Keys of applications that have a value.</param>
 /// <param name="Cleared">Rows that have a value of an older clear epoch.</param>
-/// <param name="Highest">Without system keys.</param>
+/// <param name="Highest">The highest ballot and revision of the rows, not counting system keys.</param>
 internal record struct KeyTotals(
     long Epoch, long HighestRevision, long Count, long OfApplications, long Cleared, Floor Highest, Floor HighestOfAll)
 {
@@ -35,7 +37,9 @@ internal record struct KeyTotals(
         totals.Enter(commit.State.State);
         if (commit.Survivors is { } survivors)
         {
-            (totals.Count, totals.OfApplications, totals.Cleared) = (0, 0, 0);
+            totals.Count = 0;
+            totals.OfApplications = 0;
+            totals.Cleared = 0;
             foreach (var row in survivors) totals.Add(row, +1);
         }
         foreach (var row in commit.After)
@@ -46,14 +50,22 @@ internal record struct KeyTotals(
         return totals;
     }
 
-    /// <summary>After a clear none of the rows before it has a value.</summary>
+    /// <summary>
+    /// Updates the totals for a new replica state. After a clear, all ordinary values count as cleared.
+    /// </summary>
     public void Enter(ReplicaState state)
     {
-        if (state.Epoch > Epoch) (Epoch, Cleared, Count) = (state.Epoch, Cleared + Count, 0);
+        if (state.Epoch > Epoch)
+        {
+            Epoch = state.Epoch;
+            Cleared += Count;
+            Count = 0;
+        }
         HighestRevision = Math.Max(HighestRevision, state.Floor.Revision);
     }
 
-    /// <param name="sign">-1 removes a row that was added.</param>
+    /// <summary>Adds a row to the totals, or subtracts it.</summary>
+    /// <param name="sign">+1 to add, -1 to subtract.</param>
     public void Add(StoredRow? stored, int sign)
     {
         if (stored is not { Key: var key, Register: { } row }) return;

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Looks through the write-ahead logs and the manifests of a database, which have the same format, before RocksDB reads
-/// them. It never returns from a record whose type, after one changed byte, is that of a recycled log, if the log began
-/// as a plain one. All other damage it reports itself.
+/// Checks write-ahead logs and manifests, which share a format, for one kind of damage that makes RocksDB hang: a
+/// record in a plain log whose corrupted type byte says that the log is recycled. RocksDB reports all other damage
+/// itself.
 /// </summary>
 /// <remarks>
 /// A log has blocks of records, each with checksum, length and type. A recycled log is written over an older one, so
@@ -18,11 +18,14 @@ internal static class LogCheck
     private const int LengthAt = 4;
     private const int TypeAt = 6;
 
-    /// <summary>The type of a record that is in one piece, and that of the last piece of another one.</summary>
+    /// <summary>RocksDB's record types for a complete record, and for the last fragment of a split one.</summary>
     private const byte Whole = 1;
     private const byte Last = 4;
 
-    /// <param name="isSalvage">The write-ahead logs need not be whole: <see cref="CopyReadable"/> mends them.</param>
+    /// <summary>Throws if opening the database would make RocksDB hang.</summary>
+    /// <param name="isSalvage">
+    /// Whether to skip the write-ahead logs, because <see cref="CopyReadable"/> will repair them.
+    /// </param>
     /// <exception cref="StoreException">A log is damaged in this way, or cannot be read.</exception>
     public static void Run(string folder, string database, bool isSalvage)
     {
@@ -41,8 +44,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Copies the write-ahead logs for a recovery, so that RocksDB reads them to the end. Of a record that is damaged
-    /// in this way only the type may have changed: then it is whole again, and otherwise it is passed over.
+    /// Copies the write-ahead logs for a recovery, and resets each record type that would make RocksDB hang. If only
+    /// that byte was corrupted, the record is valid again; otherwise RocksDB skips it.
     /// </summary>
     /// <returns>The new folder of the copies; null when the logs can be read where they are.</returns>
     /// <exception cref="StoreException">There is no room for the copies.</exception>
@@ -77,7 +80,9 @@ internal static class LogCheck
 
     private static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
 
-    /// <summary>Where RocksDB would stay for ever, each time after the earlier ones were mended.</summary>
+    /// <summary>
+    /// Finds the offsets of the records at which RocksDB would hang, assuming that the earlier ones are repaired.
+    /// </summary>
     private static List<long> FindStalls(string path)
     {
         var stalls = new List<long>();
@@ -93,14 +98,15 @@ internal static class LogCheck
         return stalls;
     }
 
-    /// <summary>Goes through a block as RocksDB does, which leaves the rest of it out after a damaged record.</summary>
+    /// <summary>Scans one block as RocksDB does, skipping the rest of it after a damaged record.</summary>
     /// <param name="isRecycled">Null until the log has had its first complete record.</param>
     private static void ScanBlock(Span<byte> block, long start, List<long> stalls, ref bool? isRecycled)
     {
         for (var at = 0; at + Header <= block.Length;)
         {
             var record = block[at..];
-            if (record[TypeAt] is (> Last and < 9) or 11 or 131)
+            var hasRecycledType = record[TypeAt] is (> Last and < 9) or 11 or 131;
+            if (hasRecycledType)
             {
                 isRecycled ??= true;
                 if (isRecycled == true) return;
@@ -114,7 +120,9 @@ internal static class LogCheck
         }
     }
 
-    /// <summary>The checksum covers type and content, and is stored rotated and with a constant added.</summary>
+    /// <summary>
+    /// Verifies a record's checksum, which covers type and content, and is stored rotated and with a constant added.
+    /// </summary>
     private static bool HasItsChecksum(ReadOnlySpan<byte> record)
     {
         var sum = Crc32C.Of(record[TypeAt..]);

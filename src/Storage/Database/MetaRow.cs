@@ -5,7 +5,9 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Storage;
 
-/// <summary>The names of the rows of the meta family, and how all of them are read at a start.</summary>
+/// <summary>
+/// Names and loads the rows of the "meta" column family, which holds the store's state other than its keys.
+/// </summary>
 internal static class MetaRow
 {
     public const string Identity = "identity";
@@ -20,21 +22,23 @@ internal static class MetaRow
     public const string Level = "level";
 
     /// <summary>
-    /// The version of the envelope of the level. Programs that know no levels refuse it with a message that names the
-    /// reason, before they write anything.
+    /// The format version of the "level" row. Releases without feature levels reject this version with a clear message,
+    /// before they write anything.
     /// </summary>
     public const byte LevelVersion = 2;
 
     /// <summary>
-    /// The version of the envelope of <see cref="Last"/> with totals. Older programs read that row before the level,
-    /// and would take its additional bytes for damage.
+    /// The format version of the <see cref="Last"/> row when it includes key totals. Older releases read that row
+    /// before the level, and would otherwise mistake the extra bytes for damage.
     /// </summary>
     private const byte TotalsVersion = DiskLevels.Totals;
 
-    /// <summary>The version of the envelope of <see cref="Last"/> with a census.</summary>
+    /// <summary>The format version of the <see cref="Last"/> row when it includes a <see cref="KeyCensus"/>.</summary>
     private const byte CensusVersion = DiskLevels.Censuses;
 
-    /// <summary>Written by every commit: the numbers after it.</summary>
+    /// <summary>
+    /// The row that every commit writes, with the commit count, the last change number and the row counts.
+    /// </summary>
     public const string Last = "last";
 
     private const string ProgressPrefix = "peer ";
@@ -45,7 +49,7 @@ internal static class MetaRow
 
     public static string Start(NodeId peer) => StartPrefix + peer;
 
-    /// <summary>The version of the envelope of <see cref="Last"/>.</summary>
+    /// <summary>The format version in which the <see cref="Last"/> row is written for this state.</summary>
     public static byte VersionOf(CommittedState state) =>
         state is { Level: >= DiskLevels.Censuses, Census: not null } ? CensusVersion
         : state.Totals is not null ? TotalsVersion
@@ -110,7 +114,9 @@ internal static class MetaRow
         Totals = from.Remaining > 0 ? KeyTotals.Read(ref from) : null,
     };
 
-    /// <exception cref="StoreException">A newer program has raised it above what this one knows.</exception>
+    /// <exception cref="StoreException">
+    /// A newer release has raised the feature level beyond what this one supports.
+    /// </exception>
     private static int ReadLevel(ref ByteReader from)
     {
         var level = from.Number();
@@ -119,7 +125,7 @@ internal static class MetaRow
             : throw StoreErrors.UnknownVersion("The store", level, FeatureLevel.Latest);
     }
 
-    /// <summary>Adds a row to the state.</summary>
+    /// <summary>Decodes one meta row, and returns the state with its content applied.</summary>
     public static CommittedState Read(CommittedState state, string name, ref ByteReader from)
     {
         if (name == State)
@@ -144,10 +150,10 @@ internal static class MetaRow
     }
 }
 
-/// <summary>What a store has besides its registers.</summary>
+/// <summary>A store's metadata: its identity and its state as of the last commit.</summary>
 internal sealed record StoredMeta(StoreIdentity Identity, CommittedState State);
 
-/// <summary>The rows of the meta family as bytes, without their envelope.</summary>
+/// <summary>Encodes and decodes the content of meta rows, without their version byte and checksum.</summary>
 internal static class MetaCodec
 {
     public static void Write(ByteWriter to, StoreIdentity identity)

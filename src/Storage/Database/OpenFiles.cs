@@ -3,8 +3,8 @@ using System.Globalization;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// How the files and connections that a process may have open are divided. A node that reaches the limit of its system
-/// cannot write its store or meet other nodes, so no client may use all of them.
+/// Divides the process's limit of file descriptors among its uses. A node that runs out cannot write its store or reach
+/// its peers, so clients must not be able to take them all.
 /// </summary>
 /// <param name="Limit">The limit of the system, 'ulimit -n'; null: there is none, or it is not known.</param>
 public sealed record OpenFiles(int? Limit)
@@ -12,12 +12,14 @@ public sealed record OpenFiles(int? Limit)
     private const string LinuxFile = "/proc/self/limits";
 
     /// <summary>
-    /// What a node without clients has open, mostly its assemblies, each of them twice: 270. The rest is for
-    /// those that it loads later, and for connections that it opens itself.
+    /// File descriptors set aside for the node itself. An idle node has 270 open, mostly two for each assembly. The
+    /// rest is for assemblies loaded later, and for outgoing connections.
     /// </summary>
     private const int UsedByNode = 384;
 
-    /// <summary>With fewer, a node cannot do its work; the limit is then too low for anything else.</summary>
+    /// <summary>
+    /// The fewest file descriptors given to any use, however low the limit: a node cannot work with fewer.
+    /// </summary>
     private const int MinShare = 16;
 
     /// <summary>The limit of this process; .NET has raised it to the hard limit.</summary>
@@ -35,7 +37,7 @@ public sealed record OpenFiles(int? Limit)
     /// <summary>Files of the database that are kept open; others are opened when they are read.</summary>
     public int Database => Share(2);
 
-    /// <summary>One sixteenth is left over.</summary>
+    /// <summary>The given number of sixteenths of the available descriptors. All uses together take fifteen.</summary>
     private int Share(int sixteenths) => Math.Max(MinShare, ((Limit ?? int.MaxValue) - UsedByNode) / 16 * sixteenths);
 
     private static int? Read()

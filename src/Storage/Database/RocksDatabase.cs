@@ -18,7 +18,7 @@ internal sealed class RocksDatabase : IDisposable
     private const int ForceGarbageCollection = 0;
     private const int BlockCacheTier = 1;
 
-    // They live as long as the process.
+    // Native write and read options, which all databases share and which are never freed.
     private static readonly nint Synced;
     private static readonly nint Unlogged;
     private static readonly nint WithValues;
@@ -55,7 +55,8 @@ internal sealed class RocksDatabase : IDisposable
     /// <param name="path">The folder of the database.</param>
     public RocksDatabase(string folder, string path, StoreOptions options, bool readOnly)
     {
-        (_folder, _path) = (folder, path);
+        _folder = folder;
+        _path = path;
         LogCheck.Run(folder, path, options.IsSalvage);
         _limit = new(kept: options.MemtableBytes);
         _longestCompaction = options.LevelBytes;
@@ -73,20 +74,24 @@ internal sealed class RocksDatabase : IDisposable
         if (logs is not null) Directory.Delete(logs, recursive: true); // what they have is in memory
         ThrowIf(error);
         _isOpen = true;
-        (Registers, Changes, Meta) = (new(this, _families[0]), new(this, _families[1]), new(this, _families[2]));
+        Registers = new(this, _families[0]);
+        Changes = new(this, _families[1]);
+        Meta = new(this, _families[2]);
     }
 
-    /// <summary>Key in UTF-8 to record.</summary>
+    /// <summary>The column family that maps each key, in UTF-8, to its record.</summary>
     public Family Registers { get; }
 
-    /// <summary>Change number to key and ballot.</summary>
+    /// <summary>The column family that maps each change number to its key and ballot.</summary>
     public Family Changes { get; }
 
-    /// <summary>Name to what is stored besides the registers.</summary>
+    /// <summary>The column family with the store's metadata, by name.</summary>
     public Family Meta { get; }
 
-    /// <summary>Atomic. When the method returns, the batch is synced, and visible to all readers.</summary>
-    /// <param name="isLogged">False: it is on the disk only after a <see cref="Flush"/>.</param>
+    /// <summary>Writes a batch atomically. On return, it is synced and visible to all readers.</summary>
+    /// <param name="isLogged">
+    /// False skips the write-ahead log, so the batch is durable only after a <see cref="Flush"/>.
+    /// </param>
     public void Write(RocksBatch batch, bool isLogged = true)
     {
         using var use = Use();
@@ -96,10 +101,10 @@ internal sealed class RocksDatabase : IDisposable
         ThrowIf(error);
     }
 
-    /// <summary>While it has, a compaction cannot return the space of records that were superseded since.</summary>
+    /// <summary>Whether any snapshot is open. Compaction cannot free the records that a snapshot still sees.</summary>
     public bool HasSnapshots => Volatile.Read(ref _snapshots) > 0;
 
-    /// <returns>To be passed to <see cref="ReleaseSnapshot"/>.</returns>
+    /// <summary>Takes a RocksDB snapshot, whose handle must be passed to <see cref="ReleaseSnapshot"/>.</summary>
     public nint TakeSnapshot()
     {
         using var use = Use();
@@ -107,7 +112,7 @@ internal sealed class RocksDatabase : IDisposable
         return rocksdb_create_snapshot(_database);
     }
 
-    /// <summary>Closing the database releases all.</summary>
+    /// <summary>Releases a snapshot. Safe after the database is closed, which has released all of them.</summary>
     public void ReleaseSnapshot(nint snapshot)
     {
         Interlocked.Increment(ref _uses);
@@ -126,18 +131,22 @@ internal sealed class RocksDatabase : IDisposable
     public long DataBytes => RegisterBytes
         + Number("rocksdb.live-sst-files-size", Changes) + Number("rocksdb.live-sst-files-size", Meta);
 
-    /// <summary>Without the large records that are superseded, as far as compactions have met them.</summary>
+    /// <summary>
+    /// <see cref="RegisterBytes"/> minus the garbage that compactions have found in blob files so far.
+    /// </summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
     /// <summary>The size of the registers that are only in the log and in memory.</summary>
     public long MemoryBytes => Number("rocksdb.cur-size-all-mem-tables");
 
-    /// <summary>Whether most bytes of the registers are in the levels, in the order of their keys.</summary>
+    /// <summary>
+    /// Whether most bytes of the registers are in SST files, sorted by key, rather than in blob files.
+    /// </summary>
     public bool IsMostlySorted => Number("rocksdb.live-blob-file-size") <= Number("rocksdb.live-sst-files-size");
 
     /// <summary>
-    /// The share of the files of large records that ends with the last one written by a release up to 0.4. Such files
-    /// are not compressed, and also have small records. After a rollback they are not the oldest.
+    /// The fraction of the blob files, oldest first, that must be rewritten to cover all those written by releases up
+    /// to 0.4. Those files are not compressed, and also hold small records. After a rollback they are not the oldest.
     /// </summary>
     public double UncompressedShare()
     {
@@ -153,7 +162,7 @@ internal sealed class RocksDatabase : IDisposable
         }
     }
 
-    /// <summary>Compactions that would take more than the free space do not begin.</summary>
+    /// <summary>Tells RocksDB the free space, so that it starts no compaction that would not fit.</summary>
     /// <returns>The given disk use, with what compactions need; unchanged if the database is closed.</returns>
     public DiskUse LimitCompactions(DiskUse disk)
     {
@@ -169,12 +178,11 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>
-    /// Rewrites all keys without superseded ones, and copies the live records of the oldest files of large records,
-    /// which are then deleted.
+    /// Compacts all registers, and copies the live records out of the oldest blob files, which are then deleted.
     /// </summary>
-    /// <param name="share">The share of the files of large records to copy, 0 to 1.</param>
+    /// <param name="share">The fraction of the blob files to rewrite, 0 to 1.</param>
     /// <param name="spare">Bytes of the disk that may be used until it ends: fewer files are copied if need be.</param>
-    /// <param name="withChanges">The changes are rewritten too.</param>
+    /// <param name="withChanges">Whether to compact the column family of changes too.</param>
     /// <returns>
     /// How many files were copied. Null when it was stopped, failed, or needs more space than there is. Other errors
     /// are reported by the next write.
@@ -187,7 +195,8 @@ internal sealed class RocksDatabase : IDisposable
         try
         {
             Flush();
-            var (old, files) = (TableNames(), BlobFiles());
+            var old = TableNames();
+            var files = BlobFiles();
             var copied = Math.Min(CountFitting(files, spare), (int)Math.Ceiling(share * files.Count));
             rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
             rocksdb_compactoptions_set_allow_write_stall(options, 1); // otherwise it waits for other compactions
@@ -232,7 +241,7 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Writes the rows that are only in the log and in memory to files.</summary>
-    /// <param name="waits">False: it only begins, and not even that while another flush is in progress.</param>
+    /// <param name="waits">If false, the flush is only started, and is skipped if another one is in progress.</param>
     public void Flush(bool waits = true)
     {
         if (!waits && Number("rocksdb.num-immutable-mem-table") > 0) return;
@@ -245,7 +254,7 @@ internal sealed class RocksDatabase : IDisposable
         ThrowIf(error);
     }
 
-    /// <summary>The files of the keys of the registers.</summary>
+    /// <summary>Lists the SST files of the column family of registers.</summary>
     public List<Table> RegisterTables()
     {
         var files = rocksdb_livefiles(_database);
@@ -280,7 +289,9 @@ internal sealed class RocksDatabase : IDisposable
     private static int CountFitting(List<FileInfo> files, long spare) =>
         files.TakeWhile(file => (spare -= file.Length) >= 0).Count();
 
-    /// <returns>0 once the database is closed.</returns>
+    /// <summary>
+    /// Reads an integer property of RocksDB, by default for the registers; 0 once the database is closed.
+    /// </summary>
     private long Number(string property, Family? family = null)
     {
         family ??= Registers;
@@ -301,7 +312,9 @@ internal sealed class RocksDatabase : IDisposable
         throw new ObjectDisposedException(nameof(RocksDatabase));
     }
 
-    /// <summary>Waits for the calls in progress: they use memory that closing frees.</summary>
+    /// <summary>
+    /// Closes the database, after waiting for calls in progress, which use memory that closing frees.
+    /// </summary>
     public void Dispose()
     {
         if (_isClosed) return;
@@ -331,8 +344,9 @@ internal sealed class RocksDatabase : IDisposable
     {
         public nint Handle { get; } = handle;
 
+        /// <summary>Reads and decodes the record of a key.</summary>
         /// <returns>Null when there is no such row.</returns>
-        /// <param name="isOnce">What it reads does not displace blocks in memory.</param>
+        /// <param name="isOnce">Whether to keep the blocks that are read out of the block cache.</param>
         public StoredRow? Find(ReadOnlySpan<byte> key, bool isOnce = true)
         {
             using var use = owner.Use();
@@ -367,19 +381,19 @@ internal sealed class RocksDatabase : IDisposable
         /// <summary>Reads the blocks that a lookup of the key needs into the block cache.</summary>
         public void Fetch(ReadOnlySpan<byte> key) => owner.ThrowIf(LookUp(key, WithValues));
 
-        /// <summary>A snapshot of all rows.</summary>
+        /// <summary>Opens an iterator over all rows as they are now.</summary>
         public RocksIterator Rows() => new(rocksdb_create_iterator_cf(owner._database, WithValues, Handle));
 
-        /// <summary>
-        /// A snapshot of all rows, for a pass over many: what it reads does not displace blocks in memory.
-        /// </summary>
+        /// <summary>Opens an iterator over all rows that does not fill the block cache, for long scans.</summary>
         public RocksIterator RowsOnce() => new(rocksdb_create_iterator_cf(owner._database, Once, Handle));
 
-        /// <summary>A snapshot of the keys of a span; large records are not read, and look empty.</summary>
+        /// <summary>
+        /// Opens an iterator over the keys of a range. Values in blob files are not read, and appear empty.
+        /// </summary>
         public RocksIterator Keys(KeySpan span, bool isOnce = true) =>
             RocksIterator.Of(owner._database, Handle, span, withValues: false, snapshot: 0, isOnce);
 
-        /// <summary>The rows of a span, as of a snapshot; 0: as of now.</summary>
+        /// <summary>Opens an iterator over the rows of a range, as of a snapshot, or as of now if that is 0.</summary>
         public RocksIterator Rows(KeySpan span, nint snapshot, bool isOnce = true) =>
             RocksIterator.Of(owner._database, Handle, span, withValues: true, snapshot, isOnce);
 
@@ -417,7 +431,9 @@ internal sealed class RocksBatch : SafeHandle
     public void Delete(RocksDatabase.Family family, ReadOnlySpan<byte> key) =>
         rocksdb_writebatch_delete_cf(this, family.Handle, key, (nuint)key.Length);
 
-    /// <summary>One range deletion: neither UTF-8 nor a change number begins with the byte 0xFF.</summary>
+    /// <summary>
+    /// Deletes all rows of a column family with one range deletion up to 0xFF, a byte that begins no key.
+    /// </summary>
     public void DeleteAll(RocksDatabase.Family family) =>
         rocksdb_writebatch_delete_range_cf(this, family.Handle, [0], 0, [0xFF], 1);
 

@@ -7,23 +7,26 @@ namespace OrleansKv.Storage;
 /// <summary>
 /// A position in a snapshot of a column family. The database must stay open until it is disposed.
 /// </summary>
-/// <param name="iterator">It is owned.</param>
+/// <param name="iterator">The native iterator, which this object destroys when it is disposed.</param>
 internal sealed class RocksIterator(nint iterator) : IDisposable
 {
     private nint _iterator = iterator;
 
-    /// <summary>The options with the bounds, and the bytes of these: RocksDB copies neither.</summary>
+    /// <summary>The native read options and bounds, kept until disposal because RocksDB does not copy them.</summary>
     private (nint Options, nint From, nint To) _bounds;
 
-    /// <summary>Reads nothing outside the span: there may be millions of erased rows beyond it.</summary>
-    /// <param name="snapshot">0: now.</param>
-    /// <param name="isOnce">What it reads does not displace blocks in memory.</param>
+    /// <summary>
+    /// Opens an iterator that is bounded to a range, so that it does not step through deleted rows beyond it.
+    /// </summary>
+    /// <param name="snapshot">The snapshot to read; 0 for the current state.</param>
+    /// <param name="isOnce">Whether to keep the blocks that are read out of the block cache.</param>
     public static RocksIterator Of(
         nint database, nint family, KeySpan span, bool withValues, nint snapshot, bool isOnce)
     {
         StopCounting();
         var options = rocksdb_readoptions_create();
-        var (from, to) = (Marshal.StringToCoTaskMemUTF8(span.From), Marshal.StringToCoTaskMemUTF8(span.To));
+        var from = Marshal.StringToCoTaskMemUTF8(span.From);
+        var to = Marshal.StringToCoTaskMemUTF8(span.To);
         if (!withValues) rocksdb_readoptions_set_allow_unprepared_value(options, 1);
         rocksdb_readoptions_set_snapshot(options, snapshot);
         if (isOnce) rocksdb_readoptions_set_fill_cache(options, 0);
@@ -59,7 +62,7 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
 
     public void SeekToFirst() => rocksdb_iter_seek_to_first(_iterator);
 
-    /// <summary>To the first row whose key is not less than this one.</summary>
+    /// <summary>Moves to the first row whose key is not less than this one.</summary>
     public void Seek(ReadOnlySpan<byte> key) => rocksdb_iter_seek(_iterator, key, (nuint)key.Length);
 
     public void Next() => rocksdb_iter_next(_iterator);

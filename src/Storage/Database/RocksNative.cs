@@ -19,11 +19,13 @@ internal static partial class RocksNative
 
     private static readonly Lazy<nint> Loaded = new(Open);
 
-    /// <summary>To be called before anything else, any number of times.</summary>
+    /// <summary>Loads the native library. Call it before any other function; repeated calls are harmless.</summary>
     /// <exception cref="StoreException">The library is missing, or does not run on this system.</exception>
     public static void Load() => _ = Loaded.Value;
 
-    /// <summary>For this thread. By default RocksDB counts every comparison of keys.</summary>
+    /// <summary>
+    /// Turns off RocksDB's performance counters for this thread. By default they count every key comparison.
+    /// </summary>
     public static void StopCounting() => rocksdb_set_perf_level(1);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
@@ -57,11 +59,11 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial int rocksdb_livefiles_count(nint files);
 
-    /// <returns>Text that belongs to the list.</returns>
+    /// <returns>A C string that the file list owns; do not free it.</returns>
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_name(nint files, int index);
 
-    /// <returns>Text that belongs to the list.</returns>
+    /// <returns>A C string that the file list owns; do not free it.</returns>
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_column_family_name(nint files, int index);
 
@@ -373,11 +375,13 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial void rocksdb_cache_destroy(nint cache);
 
-    /// <summary>The .NET that Alpine builds itself is named after the distribution, as in alpine.3.22-x64.</summary>
+    /// <summary>
+    /// Whether a runtime identifier implies musl. Alpine's own .NET names only the distribution: alpine.3.22-x64.
+    /// </summary>
     internal static bool IsMusl(string runtime) =>
         runtime.Contains("musl", StringComparison.Ordinal) || runtime.StartsWith("alpine", StringComparison.Ordinal);
 
-    /// <summary>The package names the library for musl differently.</summary>
+    /// <summary>Loads the RocksDB library for this platform. The build for musl has a different file name.</summary>
     private static nint Open()
     {
         var isMusl = IsMusl(RuntimeInformation.RuntimeIdentifier);
@@ -398,7 +402,7 @@ internal static partial class RocksNative
 /// <summary>An error of RocksDB, in its words.</summary>
 internal sealed class RocksException(string message) : Exception(message)
 {
-    /// <param name="error">What a call left there; it is freed.</param>
+    /// <summary>Creates an exception from the error string of a native call, and frees that string.</summary>
     public static RocksException Take(nint error)
     {
         var message = Marshal.PtrToStringUTF8(error)!;

@@ -46,9 +46,9 @@ internal sealed class RocksOptions : IDisposable
         // All families are flushed together, so that losing the end of the manifest loses the newest commits of all.
         rocksdb_options_set_atomic_flush(handle, 1);
         rocksdb_options_set_wal_recovery_mode(handle, options.IsSalvage ? SkipDamaged : PointInTime);
-        // It notices that an older log is missing while a newer one is there. RocksDB's own crash tests
-        // (tools/db_crashtest.py) switch it off, because their stress test does not pass with it yet, and recycled
-        // logs, which lose data if a number is left out between two writes: here none is.
+        // Detects a missing write-ahead log when a newer one is present. RocksDB's crash tests (tools/db_crashtest.py)
+        // disable this option, because their stress test does not pass with it yet. They also disable recycled logs,
+        // which lose data if a sequence number is skipped between two writes; this store skips none.
         rocksdb_options_set_track_and_verify_wals(handle, (byte)(options.IsSalvage ? 0 : 1));
         rocksdb_options_set_paranoid_checks(handle, (byte)(options.IsSalvage ? 0 : 1));
         // There is one writer: nothing is gained by concurrent inserts, or by waiting for others.
@@ -60,13 +60,13 @@ internal sealed class RocksOptions : IDisposable
         if (OpenFiles.Current is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
         rocksdb_options_set_use_direct_reads(handle, (byte)(options.HasDirectReads ? 1 : 0));
-        // The system reads ahead where it sees a sequence. RocksDB would start over with each page of a long pass, and
-        // never does it for large records.
+        // Let the operating system read ahead. RocksDB's own read-ahead restarts with each page of a long scan, and
+        // does not cover blob files.
         rocksdb_options_set_advise_random_on_open(handle, 0);
         // A log that is written over an older one has its size and its blocks already, so a sync writes only data. The
         // spare log takes up to LogBytes, which a small disk or quota has no room for.
         rocksdb_options_set_recycle_log_file_num(handle, options.HasSpareLog ? 1u : 0u);
-        // On a full disk, space that is allocated in advance is missing elsewhere.
+        // Allocate no space in advance: a nearly full disk needs it for other files.
         rocksdb_options_set_allow_fallocate(handle, 0);
         // One flush and two compactions. Reclaiming space can occupy one for minutes, and commits stall if new files
         // are not merged meanwhile. RocksDB starts the second one only when those files pile up.
@@ -90,20 +90,22 @@ internal sealed class RocksOptions : IDisposable
         $"block_based_table_factory.filter_policy=bloomfilter:{BitsPerKey}",
         // Most keys of a large store are not among the rows in memory, and searching those is a fifth of a read.
         "memtable_whole_key_filtering=true",
-        // Of its bytes: 10 bits for a row of 250 bytes.
+        // The filter's size as a fraction of the memtable: 10 bits for a row of 250 bytes.
         "memtable_prefix_bloom_size_ratio=5e-3",
         // Large records are kept out of the levels, so that compaction does not copy them again and again.
         "enable_blob_files=true",
         $"min_blob_size={options.BlobBytes}",
         $"blob_file_size={options.MemtableBytes}",
-        // They are compressed only once, and each by itself, which leaves LZ4 little to find.
+        // Blobs are compressed only once, and one by one, where LZ4 would gain little.
         $"blob_compression_type={(options.IsCompressed ? "kZSTD" : "kNoCompression")}",
         "blob_compression_opts={level=1}");
 
+    /// <summary>Creates the native options of a column family.</summary>
     /// <param name="more">Options as RocksDB names them in its OPTIONS files.</param>
     private static nint OfFamily(StoreOptions options, nint cache, params string[] more)
     {
-        var (handle, table) = (rocksdb_options_create(), rocksdb_block_based_options_create());
+        var handle = rocksdb_options_create();
+        var table = rocksdb_block_based_options_create();
         rocksdb_block_based_options_set_block_cache(table, cache);
         rocksdb_options_set_block_based_table_factory(handle, table);
         rocksdb_block_based_options_destroy(table);

@@ -1,11 +1,13 @@
 namespace OrleansKv.Storage;
 
-/// <summary>The census as each commit keeps it.</summary>
+/// <summary>The counts and hash sums over all rows (<see cref="KeyCensus"/>), as every commit updates them.</summary>
 /// <param name="IsWhole">False if it began from zero on a store that already had rows.</param>
 internal readonly record struct RunningCensus(KeyCensus Sums, bool IsWhole)
 {
-    /// <summary>The census before the rows of a batch.</summary>
-    /// <param name="survivors">The rows that a sweep leaves; null: it is no sweep.</param>
+    /// <summary>
+    /// The sums to which a batch's rows are then applied, adjusted for a clear or a bulk erase in that batch.
+    /// </summary>
+    /// <param name="survivors">The rows that a <see cref="Sweep"/> keeps; null for any other batch.</param>
     public RunningCensus Before(CommittedState state, long epoch, IEnumerable<StoredRow>? survivors) =>
         survivors is not null || state.Count == 0
             ? new((survivors ?? []).Aggregate(

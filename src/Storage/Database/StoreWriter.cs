@@ -10,8 +10,8 @@ namespace OrleansKv.Storage;
 internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 {
     /// <summary>
-    /// The rows in memory of a store with fewer bytes are mostly superseded versions of a few keys. Flushing them early
-    /// writes little, saves memory, and shortens the skip list that every commit searches.
+    /// The size in bytes below which a store flushes its memtables early. They then hold mostly superseded versions of
+    /// a few keys, so a flush writes little, saves memory, and shortens the skip list that every commit searches.
     /// </summary>
     private const long SmallStore = 4 << 20;
     private const int SmallStoreRows = 8192;
@@ -21,6 +21,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     private readonly byte[] _name = new byte[Limits.KeyBytes];
     private int _rows;
 
+    /// <summary>Assigns change numbers to a batch's rows, and computes the state after it. Writes nothing.</summary>
     /// <param name="read">The row of a key as it is now.</param>
     public PreparedCommit Prepare(
         CommittedState state, StoreBatch batch, Func<Key, StoredRow?> read, RunningCensus census)
@@ -28,7 +29,9 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         var before = batch.Rows.Keys.ToDictionary(key => key, read);
         var survivors = batch.Survivors?.Select(read).OfType<StoredRow>().ToList();
         survivors?.ForEach(row => RecordCodec.ThrowIfUnreadable(row.Key, row.Register));
-        var (change, count, erased) = (batch.NumberBeforeRows(state.LastChange), state.Count, state.ErasedUpTo);
+        var change = batch.NumberBeforeRows(state.LastChange);
+        var count = state.Count;
+        var erased = state.ErasedUpTo;
         var epoch = (batch.State ?? state.State).Epoch;
         var (sums, isWhole) = census.Before(state, epoch, survivors);
         var after = new List<StoredRow>(batch.Rows.Count);
@@ -38,6 +41,8 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
             after.Add(new(key, register, ++change));
             var old = before[key];
             count += (register is null ? 0 : 1) - (old is null ? 0 : 1);
+            // A watcher that has not reached this tombstone will never see the deletion. Record its change number, so
+            // that the watcher can tell that it must resync (R119).
             if (old is not null && old.IsDeletionErasedBy(register, epoch)) erased = Math.Max(erased, old.Change);
             sums = sums.After(key, old?.Register, register, epoch);
         }
@@ -45,12 +50,13 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         return new(before, after, batch, next, survivors);
     }
 
-    /// <summary>When the method returns, the commit is synced.</summary>
+    /// <summary>Writes the commit as one atomic batch, and returns when it is synced.</summary>
     public void Write(PreparedCommit commit)
     {
         _write.Clear();
         if (commit.Survivors is { } survivors)
         {
+            // Delete all rows and rewrite the survivors in the same batch, or a crash could lose them (R65).
             _write.DeleteAll(database.Registers);
             _write.DeleteAll(database.Changes);
             foreach (var row in survivors) Add(row);
@@ -58,7 +64,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         foreach (var row in commit.After)
             if (commit.Before[row.Key] is { } old)
                 _write.Delete(database.Changes, ChangeRow.Key(old.Change));
-        // After all deletes: the rows in memory are a skip list, which remembers where it inserted last.
+        // Insert after all deletes: the memtable's skip list is fastest when it continues from its last position.
         foreach (var row in commit.After) Add(row);
         Add(commit.Batch);
         AddLast(commit.State);
@@ -69,7 +75,9 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         if (commit.State.Count < SmallStoreRows && database.RegisterBytes < SmallStore) database.Flush(waits: false);
     }
 
-    /// <summary>Stores the identity of a new start, the level, and a loss that was found at the start.</summary>
+    /// <summary>
+    /// Durably records a new start of the node, with the feature level and any data loss found at startup.
+    /// </summary>
     public void Start(StoreIdentity identity, CommittedState state)
     {
         _write.Clear();
@@ -147,12 +155,12 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
 /// <param name="Before">The rows of its keys before it; null: absent.</param>
 /// <param name="After">The rows of its keys after it, in the order of their change numbers; erased ones too.</param>
 /// <param name="State">The state of the store after it.</param>
-/// <param name="Survivors">The rows that a sweep leaves; null: it is no sweep.</param>
+/// <param name="Survivors">The rows that a <see cref="Sweep"/> keeps; null for any other commit.</param>
 internal sealed record PreparedCommit(
     IReadOnlyDictionary<Key, StoredRow?> Before, List<StoredRow> After, StoreBatch Batch,
     CommittedState State, IReadOnlyList<StoredRow>? Survivors)
 {
-    /// <summary>What it takes on disk, roughly.</summary>
+    /// <summary>The approximate size of the commit's rows on disk.</summary>
     public long Bytes => After.Sum(row => (long)row.BytesOnDisk);
 
     /// <summary>Roughly the size of the records that it replaces or erases.</summary>
@@ -181,10 +189,14 @@ internal sealed record CommittedState(
 
     public StoreOrigin? Origin { get; init; }
 
-    /// <summary>Null below feature level 4, and if the rows had not been counted by the last commit.</summary>
+    /// <summary>
+    /// The key counts and maxima; null below feature level 4, or if the rows had not been counted by the last commit.
+    /// </summary>
     public KeyTotals? Totals { get; init; }
 
-    /// <summary>Null until the first commit of a process. From feature level 5 it is stored.</summary>
+    /// <summary>
+    /// The sums by which replicas are compared. Stored from feature level 5; otherwise null until this process commits.
+    /// </summary>
     public RunningCensus? Census { get; init; }
 
     public CommittedState After(StoreBatch batch, long lastChange, long count, long erasedUpTo) => new(
@@ -204,8 +216,8 @@ internal sealed record CommittedState(
 }
 
 /// <summary>
-/// The rows that the commit in progress replaces, as they were before it. Null: absent. A reader that finds a stand-in
-/// reads the database, which has the row until the commit is synced.
+/// The old rows of the keys that the commit in progress replaces, which readers see until it is published. Null means
+/// absent. If an old row is only a placeholder, the reader uses the database, which has it until the sync.
 /// </summary>
 /// <param name="lastChange">The change number after the commit.</param>
 internal sealed class CommitInFlight(IReadOnlyDictionary<Key, StoredRow?> before, long lastChange)
@@ -214,7 +226,10 @@ internal sealed class CommitInFlight(IReadOnlyDictionary<Key, StoredRow?> before
 
     public long LastChange => lastChange;
 
-    /// <summary>A new object each time: readers notice by it that a commit came between.</summary>
+    /// <summary>
+    /// Creates the marker for no commit in progress. Each is a new object, so readers can detect an intervening commit
+    /// by comparing references.
+    /// </summary>
     public static CommitInFlight None() => new(Nothing, 0);
 
     public bool TryGet(Key key, out StoredRow? row) => before.TryGetValue(key, out row);

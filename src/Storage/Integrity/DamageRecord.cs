@@ -1,16 +1,16 @@
 namespace OrleansKv.Storage;
 
-/// <summary>The first damage that a running store has met.</summary>
+/// <summary>Remembers the first corruption that a running store finds, and records it on disk.</summary>
 internal sealed class DamageRecord(string folder, SyncMark mark)
 {
     private volatile string? _first;
 
-    /// <summary>Null while the store has met none.</summary>
+    /// <summary>The message of the first corruption found; null if there was none.</summary>
     public string? First => _first;
 
     /// <summary>
-    /// Records damage before anything else can depend on it: this disk has no vote at its next start, even if that does
-    /// not meet the damage.
+    /// Durably records corruption before the caller throws, so that this disk cannot vote after a restart, even if that
+    /// start does not read the damaged data.
     /// </summary>
     /// <returns>The exception to throw.</returns>
     public StoreException Recorded(StoreException damage)

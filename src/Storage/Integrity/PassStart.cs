@@ -8,7 +8,10 @@ namespace OrleansKv.Storage;
 /// </summary>
 internal static class PassStart
 {
-    /// <summary>Consecutive multiples of this number spread evenly around a circle, however many there are.</summary>
+    /// <summary>
+    /// The fraction of the keys by which the starting point moves with each restart. Multiples of the golden ratio
+    /// spread evenly, however many there are.
+    /// </summary>
     private const double GoldenRatio = 0.6180339887498949;
 
     /// <summary>Finds the key for one start of the node. Reads the keys of about one table.</summary>

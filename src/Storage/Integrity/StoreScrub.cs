@@ -14,13 +14,15 @@ namespace OrleansKv.Storage;
 /// </remarks>
 public sealed class StoreScrub : IDisposable
 {
-    /// <summary>What a step reads, at least.</summary>
+    /// <summary>The number of bytes after which one <see cref="Step"/> returns.</summary>
     internal const int StepBytes = 256 * 1024;
 
-    /// <summary>A record outside the levels is a read of its own, of a page.</summary>
+    /// <summary>
+    /// The fewest bytes charged for a record in a blob file, since each needs its own read of a disk page.
+    /// </summary>
     private const int MinBlobRead = 4096;
 
-    // No secret: what is compared was written by this program.
+    // A fixed hash key is enough, because the compared rows were written by this program.
     private static readonly SipHash Hash = new(0x0706050403020100, 0x0f0e0d0c0b0a0908);
 
     private readonly string _folder;
@@ -42,7 +44,10 @@ public sealed class StoreScrub : IDisposable
         string folder, RocksDatabase database, StoreOptions options, long boot,
         Func<StoreException, StoreException> record)
     {
-        (_folder, _options, _record, _path) = (folder, options, record, StoreFolder.ScrubIn(folder));
+        _folder = folder;
+        _options = options;
+        _record = record;
+        _path = StoreFolder.ScrubIn(folder);
         StoreFolder.DeleteScrub(folder);
         try
         {
@@ -70,7 +75,7 @@ public sealed class StoreScrub : IDisposable
     public double Progress => _expected == 0 ? 0 : Math.Min(1, (_registers.Rows + _changes.Rows) / (2.0 * _expected));
 
     /// <summary>Reads and verifies some more. Blocks while the disk is read.</summary>
-    /// <param name="read">About as many bytes were read from the disk.</param>
+    /// <param name="read">The approximate number of bytes read from the disk.</param>
     /// <returns>False when everything was read and is whole.</returns>
     /// <exception cref="StoreException">The store is damaged, which is recorded; or it cannot be read.</exception>
     public bool Step(out long read)
@@ -117,7 +122,7 @@ public sealed class StoreScrub : IDisposable
         }
     }
 
-    /// <summary>The file system has no reads past the cache of the system.</summary>
+    /// <summary>Whether the error means that the file system does not support direct I/O.</summary>
     private static bool IsRefused(StoreException e) =>
         e.Message.Contains("Invalid argument", StringComparison.OrdinalIgnoreCase)
         || e.Message.Contains("not supported", StringComparison.OrdinalIgnoreCase);
@@ -142,7 +147,9 @@ public sealed class StoreScrub : IDisposable
         return key.Length + value.Length;
     }
 
-    /// <summary>The sums are equal if both families have the same rows, in whatever order.</summary>
+    /// <summary>
+    /// Adds a change row to an order-independent checksum, by which the two column families are compared.
+    /// </summary>
     private static void Add(ref Tally tally, ReadOnlySpan<byte> change, ReadOnlySpan<byte> row)
     {
         Span<byte> hashes = stackalloc byte[2 * sizeof(ulong)];
@@ -168,7 +175,10 @@ public sealed class StoreScrub : IDisposable
         _ => null,
     };
 
-    /// <summary>The hard links are no part of the store: a file that is missing there says nothing about it.</summary>
+    /// <summary>
+    /// Whether the error is about a file missing from the scrub's folder of hard links, which is not damage to the
+    /// store.
+    /// </summary>
     private bool IsOfSnapshot(StoreException e) =>
         e.Message.Contains("No such file", StringComparison.Ordinal)
         && e.Message.Contains(_path, StringComparison.Ordinal);

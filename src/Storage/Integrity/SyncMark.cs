@@ -5,14 +5,14 @@ using Microsoft.Win32.SafeHandles;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// How far the database of a store is known to have been synced, in a small file beside it. A database that ends before
-/// its sync mark has lost commits: the tail of its log rotted, or one of its files was replaced by an older one. The
-/// file also keeps that damage was met while the database was open, when the database can no longer be trusted.
+/// A small file beside the database that records its last synced commit. A database that ends before this mark has lost
+/// commits: the tail of its log was corrupted, or a file was replaced by an older one. The file also records any damage
+/// found at run time, because a damaged database cannot be trusted to do so.
 /// </summary>
 /// <remarks>
-/// It is written after each commit and not synced. A crash of the process loses nothing of it; a power failure may
-/// leave it older than the database, never newer. Two slots are written in turn, so that a torn write spares one. The
-/// place of the loss is allocated in advance, so that it can be written on a full disk.
+/// The mark is written after each commit, without a sync. It survives a crash of the process; a power failure may leave
+/// it older than the database, never newer. Two slots are written in turn, so that a torn write spares one. Space for
+/// the damage record is allocated in advance, so that it can be written on a full disk.
 /// </remarks>
 internal sealed class SyncMark : IDisposable
 {
@@ -33,7 +33,8 @@ internal sealed class SyncMark : IDisposable
 
     private SyncMark(SafeFileHandle file, Guid disk)
     {
-        (_file, _disk) = (file, disk);
+        _file = file;
+        _disk = disk;
         Found = Read(file, disk);
         Loss = ReadLoss();
     }
@@ -59,7 +60,7 @@ internal sealed class SyncMark : IDisposable
         }
     }
 
-    /// <summary>What the file says of this disk, without a change to it.</summary>
+    /// <summary>Reads the mark and any recorded damage of this disk, without modifying the file.</summary>
     /// <exception cref="IOException">The file is missing or cannot be read.</exception>
     public static (SyncMarkState? Found, string? Loss) Peek(string folder, Guid disk)
     {
@@ -68,7 +69,7 @@ internal sealed class SyncMark : IDisposable
         return (mark.Found, mark.Loss);
     }
 
-    /// <summary>Notes what is synced now.</summary>
+    /// <summary>Records a commit that the database has just synced. The mark itself is not synced.</summary>
     public void Advance(long commits, long lastChange)
     {
         Span<byte> slot = stackalloc byte[SlotBytes];
@@ -83,7 +84,7 @@ internal sealed class SyncMark : IDisposable
 
     public void Sync() => RandomAccess.FlushToDisk(_file);
 
-    /// <summary>Writes all slots, so that the file has all its space, and syncs them.</summary>
+    /// <summary>Writes both copies of the mark, allocates the space for a damage record, and syncs the file.</summary>
     public void Begin(long commits, long lastChange)
     {
         for (var slot = 0; slot < 2; slot++) Advance(commits, lastChange);
@@ -110,7 +111,7 @@ internal sealed class SyncMark : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Anything but zeros is a loss, unless it is another disk's: a torn record too.</summary>
+    /// <summary>Reads the damage record; null if it is all zeros or belongs to another disk.</summary>
     private string? ReadLoss()
     {
         Span<byte> slot = stackalloc byte[LossBytes];
@@ -121,6 +122,7 @@ internal sealed class SyncMark : IDisposable
         var isWhole = BinaryPrimitives.ReadUInt32LittleEndian(slot) == LossMagic
             && BinaryPrimitives.ReadUInt32LittleEndian(slot[^sizeof(uint)..]) == Crc32C.Of(slot[..^sizeof(uint)])
             && length is >= 0 and <= LossBytes - LossHeader - sizeof(uint);
+        // The node may have crashed while recording damage. Ignoring the torn record would let a damaged disk vote.
         if (!isWhole) return $"{FileName} has a record of damage that is itself damaged";
         return new Guid(slot[8..24]) == _disk ? Encoding.UTF8.GetString(slot.Slice(LossHeader, length)) : null;
     }
@@ -148,6 +150,7 @@ internal sealed class SyncMark : IDisposable
     }
 }
 
+/// <summary>The last commit that the database is known to have synced.</summary>
 /// <param name="Commits">The number of commits since the store was created.</param>
 /// <param name="LastChange">The change number after the last of them.</param>
 internal readonly record struct SyncMarkState(long Commits, long LastChange);

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Storage;
 
-/// <summary>A snapshot of a <see cref="MemoryStore"/>, whose room tests may change.</summary>
+/// <summary>A snapshot of a <see cref="MemoryStore"/>, made by copying it.</summary>
 internal sealed class MemorySnapshot(MemoryStore store) : IStoreSnapshot
 {
     private readonly IAcceptorStore _copy = store.Copy();

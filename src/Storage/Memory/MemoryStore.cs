@@ -34,14 +34,19 @@ public sealed class MemoryStore : IAcceptorStore
 
     private MemoryStore(
         StoreIdentity identity, Dictionary<Key, StoredRow> rows, Dictionary<NodeId, PeerProgress> progress,
-        Dictionary<NodeId, PeerStart> peers) =>
-        (Identity, _rows, _progress, _peers) = (identity, rows, progress, peers);
+        Dictionary<NodeId, PeerStart> peers)
+    {
+        Identity = identity;
+        _rows = rows;
+        _progress = progress;
+        _peers = peers;
+    }
 
     public StoreIdentity Identity { get; }
 
     public ClusterConfiguration? Configuration => ReadState(() => _configuration);
 
-    /// <summary>Tests of an upgrade set it, as if an older release had written the store.</summary>
+    /// <summary>The feature level. Upgrade tests set it, as if an older release had written the store.</summary>
     public int Level
     {
         get => ReadState(() => _level);
@@ -60,10 +65,12 @@ public sealed class MemoryStore : IAcceptorStore
 
     public long Count => ReadState(() => _rows.Count);
 
-    /// <summary>Set by tests and simulation.</summary>
+    /// <summary>How full the simulated disk is. Set by tests and the simulation.</summary>
     public DiskRoom Room { get; set; }
 
-    /// <summary>Whether a clear sweeps the store. Set by tests and simulation.</summary>
+    /// <summary>
+    /// Whether a clear erases all old rows in one step (<see cref="Sweep"/>). Set by tests and the simulation.
+    /// </summary>
     public bool Sweeps { get; set; }
 
     public Floor? Highest => ReadState<Floor?>(() => Sweeps
@@ -96,15 +103,14 @@ public sealed class MemoryStore : IAcceptorStore
         }
     }
 
-    /// <summary>A copy of the folder as it is now; <see cref="Restart()"/> starts a node on it.</summary>
+    /// <summary>Simulates a copy of the data folder; <see cref="Restart()"/> starts a node on it.</summary>
     public MemoryStore Copy()
     {
         lock (_lock) return Clone(Identity);
     }
 
     /// <summary>
-    /// Alters a row as a defect of memory or disk does that no checksum shows: it keeps its change number. Null: the
-    /// row is lost.
+    /// Simulates corruption that no checksum detects: replaces a row but keeps its change number. Null removes the row.
     /// </summary>
     public void Damage(Key key, Register? register)
     {
@@ -121,7 +127,10 @@ public sealed class MemoryStore : IAcceptorStore
     public bool IsKnownToHold(Key key, Ballot accepted, long epoch) =>
         Read(key) is { } row && row.Holds(accepted, epoch);
 
-    /// <summary>Returns a stand-in whenever that is allowed, so that the simulation tests many of them.</summary>
+    /// <summary>
+    /// Reads a register, but returns a placeholder whenever that is allowed, so that the simulation exercises that
+    /// path.
+    /// </summary>
     public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) =>
         Read(key) is var row && row is { IsOverwritable: true } && row.Holds(accepted, epoch)
             ? Register.StandIn(accepted, epoch)

@@ -13,15 +13,20 @@ namespace OrleansKv.Storage;
 /// </remarks>
 public static class BackupLoad
 {
-    /// <summary>The size of one write. Its rows become garbage while they are young.</summary>
+    /// <summary>
+    /// The bytes in one write batch: few enough that its rows are collected in the youngest generation.
+    /// </summary>
     private const int BatchBytes = 256 * 1024;
 
-    /// <summary>Below the ballot of every proposer, because boots are counted from 1.</summary>
+    /// <summary>
+    /// The ballot of all loaded entries. Its boot number 0 puts it below the ballot of every proposer.
+    /// </summary>
     private static readonly Ballot Loaded = new(1, new(1), Boot: 0, Seq: 1);
 
     /// <summary>The <see cref="StoreOrigin.Digest"/> of a store that was loaded from this backup.</summary>
     public static Guid DigestOf(BackupHeader header) => new(header.Digest.Span[..16]);
 
+    /// <summary>Creates the database in the folder, and fills it from the backup.</summary>
     /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
     internal static void Run(
         string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries,
@@ -29,11 +34,17 @@ public static class BackupLoad
         StoreOpening.Create(folder, options, (database, writer) =>
         {
             var floor = header.Totals.HighestRevision;
-            var (batch, bytes, rows, keys) = (new List<StoredRow>(), 0, 0L, new LiveKeys(isComplete: true));
-            var (previous, isSorted, census) = (default(Key), true, default(KeyCensus));
+            var batch = new List<StoredRow>();
+            var bytes = 0;
+            var rows = 0L;
+            var keys = new LiveKeys(isComplete: true);
+            var previous = default(Key);
+            var isSorted = true;
+            var census = default(KeyCensus);
             foreach (var entry in entries.Where(entry => !entry.IsTransient))
             {
-                (isSorted, previous) = (isSorted && (rows == 0 || Precedes(previous, entry.Key)), entry.Key);
+                isSorted = isSorted && (rows == 0 || Precedes(previous, entry.Key));
+                previous = entry.Key;
                 batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
                 Count(batch[^1]);
                 if ((bytes += batch[^1].BytesOnDisk) < BatchBytes) continue;
@@ -48,9 +59,11 @@ public static class BackupLoad
                 Count(batch[^1]);
             }
             writer.Load(batch);
+            // A duplicate key would leave two change rows for one register, and wrong totals. A sorted file has none.
             if (!isSorted && CountRegisters(database) != rows) throw new FormatException("it has a key twice");
             var state = CommittedState.Nothing with
             {
+                // Keys that are not in the file must also continue above every revision issued before the backup (R85).
                 State = ReplicaState.Initial with { Floor = new(Ballot.None, floor) },
                 LastChange = rows,
                 Count = rows,
@@ -70,14 +83,19 @@ public static class BackupLoad
             }
         });
 
-    /// <summary>An overdue entry is loaded too: the nodes would disagree on which ones are.</summary>
+    /// <summary>
+    /// Builds the register of a backup's entry. Expired entries are loaded too, because nodes that load the file at
+    /// different times must get the same rows.
+    /// </summary>
     private static Register RegisterOf(BackupItem.Entry entry, long revision)
     {
         var epoch = ClearEpochs.Of(entry.Key, ReplicaState.Initial.Epoch);
         return new(Loaded, Loaded, entry.ToEntry(epoch, revision));
     }
 
-    /// <summary>The order of a backup, in which no key can come twice.</summary>
+    /// <summary>
+    /// Whether two keys are in strictly ascending backup order: ordinary keys first, then those of applications.
+    /// </summary>
     private static bool Precedes(Key first, Key second) => first.IsOfApplication == second.IsOfApplication
         ? KeySpan.IsBelow(first.Text, second.Text)
         : second.IsOfApplication;

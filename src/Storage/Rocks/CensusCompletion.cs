@@ -1,21 +1,26 @@
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Completes the census of a store that had rows before it reached feature level 5, by one pass over a snapshot. What
-/// the stored sums lack there, they lack in every later commit of that clear epoch.
+/// Corrects the <see cref="KeyCensus"/> of a store that already had rows when it began to keep one, at feature level 5.
+/// One scan of a snapshot finds what the stored sums are missing, which stays the same for the rest of that clear
+/// epoch.
 /// </summary>
 internal sealed class CensusCompletion
 {
     private volatile Lack? _lack;
     private int _isRunning;
 
-    /// <summary>What the pass has met; it must end the node, as it would in any other read.</summary>
+    /// <summary>
+    /// The storage error that ended the scan, if any. It must stop the node, as it would in any other read.
+    /// </summary>
     public StoreException? Failure { get; private set; }
 
     public RunningCensus Complete(RunningCensus stored, long epoch) =>
         !stored.IsWhole && _lack is { } lack && lack.Epoch == epoch ? new(stored.Sums + lack.Sums, true) : stored;
 
-    /// <returns>Null if the sums are not whole yet. The pass then begins, unless it is running.</returns>
+    /// <summary>
+    /// Returns the complete sums, or null if they are not known yet. Incomplete sums start the background scan.
+    /// </summary>
     public KeyCensus? TryGet(RunningCensus? stored, long epoch, RocksStore store)
     {
         if (stored is null) return null;

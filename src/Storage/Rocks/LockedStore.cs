@@ -4,8 +4,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The store of a folder that this process has locked and read, before it is opened for writing: whose it is, and
-/// whether it is readable, is known before the first byte is written.
+/// A data folder that this process has locked and inspected, but not yet opened for writing. Lets a node check that the
+/// store is readable and its own before it writes anything.
 /// </summary>
 public sealed class LockedStore : IDisposable
 {
@@ -15,11 +15,12 @@ public sealed class LockedStore : IDisposable
 
     private LockedStore(StoreFolder folder, StoreOptions options)
     {
-        (_folder, _options) = (folder, options.On(folder.MeasureUse().DiskBytes));
+        _folder = folder;
+        _options = options.On(folder.MeasureUse().DiskBytes);
         Inspect();
     }
 
-    /// <summary>Null when the folder has no store.</summary>
+    /// <summary>The identity and configuration of the folder's store; null if the folder has none.</summary>
     public StorePeek? Found { get; private set; }
 
     /// <summary>Whether the store is that of release 0.1, which <see cref="Open"/> converts for good.</summary>
@@ -33,7 +34,8 @@ public sealed class LockedStore : IDisposable
     {
         RocksNative.Load();
         options ??= StoreOptions.Default;
-        // No process can use a folder without the lock file. It is read first: if it is refused, it gets no such file.
+        // A folder without a lock file is not in use. Read it first, so that we leave no lock file in a folder that we
+        // then refuse.
         if (!StoreFolder.WasLocked(folder)) _ = Read(Path.GetFullPath(folder), options);
         var held = StoreFolder.Lock(folder);
         try
@@ -57,6 +59,7 @@ public sealed class LockedStore : IDisposable
     public RocksStore Open(NodeId node)
     {
         ObjectDisposedException.ThrowIf(_folder is null, this);
+        // Another node's disk holds that node's promises. Voting with it would break the promises of this one.
         if (Found is not null && Found.Identity.Node != node)
             throw StoreErrors.OtherNode(_folder.Path, Found.Identity.Node);
         var (_, free, disk) = _folder.MeasureUse();
@@ -86,9 +89,11 @@ public sealed class LockedStore : IDisposable
     {
         ObjectDisposedException.ThrowIf(_folder is null, this);
         if (Found is null) return;
+        // A used store may hold promises and acknowledged writes on which a majority depends.
         if (!Found.IsUnused) throw new InvalidOperationException("A store with data of its own is never deleted.");
         StoreOpening.Delete(_folder.Path);
-        (Found, _isDatabase) = (null, false);
+        Found = null;
+        _isDatabase = false;
     }
 
     /// <summary>Releases the lock, unless the store was opened.</summary>
@@ -114,11 +119,13 @@ public sealed class LockedStore : IDisposable
     }
 }
 
-/// <summary>The content of a store that tells whose it is.</summary>
+/// <summary>The metadata that tells which node and cluster a store belongs to.</summary>
 public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration)
 {
     public StoreOrigin? Origin { get; init; }
 
-    /// <summary>It belongs to no cluster, and has stored nothing since it was created or loaded.</summary>
+    /// <summary>
+    /// Whether the store belongs to no cluster, and has stored nothing since it was created or loaded.
+    /// </summary>
     public bool IsUnused { get; init; }
 }

@@ -3,7 +3,9 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>A snapshot of the database. Its state comes from its own meta rows, so it belongs to its rows.</summary>
+/// <summary>
+/// A snapshot of the database. Its metadata is read from the same snapshot, so it is consistent with the rows.
+/// </summary>
 internal sealed class RocksSnapshot : IStoreSnapshot
 {
     private readonly RocksStore _store;
@@ -15,15 +17,18 @@ internal sealed class RocksSnapshot : IStoreSnapshot
     /// <exception cref="CodecException">A meta row is damaged.</exception>
     public RocksSnapshot(RocksStore store, DiskReserve reserve)
     {
-        (_store, _reserve, _left) = (store, reserve, reserve.Left);
+        _store = store;
+        _reserve = reserve;
+        _left = reserve.Left;
         using var use = store.Database.Use();
         _handle = store.Database.TakeSnapshot();
         var meta = MetaRow.Load(store.Database, _handle).State;
-        (State, ConfigurationEpoch) = (meta.State, meta.Configuration?.ConfigurationEpoch ?? 0);
+        State = meta.State;
+        ConfigurationEpoch = meta.Configuration?.ConfigurationEpoch ?? 0;
         Stored = meta.Census;
     }
 
-    /// <summary>Null below feature level 5.</summary>
+    /// <summary>The counts and hash sums that the snapshot's last commit stored; null below feature level 5.</summary>
     public RunningCensus? Stored { get; }
 
     public ReplicaState State { get; }
@@ -51,7 +56,10 @@ internal sealed class RocksSnapshot : IStoreSnapshot
         }
     }
 
-    /// <summary>An iterator keeps its files, so it may outlive the snapshot.</summary>
+    /// <summary>
+    /// Opens an iterator; null if the snapshot is released or the range is empty. The iterator pins its files, so it
+    /// may outlive the snapshot.
+    /// </summary>
     private RocksIterator? Open(KeySpan span)
     {
         lock (_gate) return _handle == 0 || span.IsEmpty ? null : _store.Database.Registers.Rows(span, _handle);

@@ -5,7 +5,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The state of a replica in a RocksDB database. FORMAT.md beside this file has the bytes, docs/storage.md the reasons.
+/// The state of a replica in a RocksDB database. src/Storage/FORMAT.md describes the format, and docs/storage.md the
+/// design.
 /// </summary>
 public sealed class RocksStore : IAcceptorStore
 {
@@ -22,14 +23,14 @@ public sealed class RocksStore : IAcceptorStore
     private readonly DamageRecord _damage;
     private readonly RowWalks _walks;
 
-    /// <summary>A stand-in for each row that the next commit overwrites unread.</summary>
+    /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
     /// <remarks>For the thread that commits, as are the next two fields.</remarks>
     private readonly Dictionary<Key, StoredRow?> _standIns = [];
 
     /// <summary>The rows that catch-up has read for the next commit; null for an absent one.</summary>
     private readonly Dictionary<Key, StoredRow?> _copies = [];
 
-    /// <summary>No key in it has a row, until the next commit.</summary>
+    /// <summary>A range of keys that is known to have no rows. Valid until the next commit.</summary>
     private KeySpan _absent = KeySpan.None;
     private volatile CommittedState _committed;
     private volatile CommitInFlight _inFlight = CommitInFlight.None();
@@ -39,7 +40,11 @@ public sealed class RocksStore : IAcceptorStore
 
     internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
     {
-        (_folder, _options, _database, _mark, _committed) = (folder, options, open.Database, open.Mark, open.State);
+        _folder = folder;
+        _options = options;
+        _database = open.Database;
+        _mark = open.Mark;
+        _committed = open.State;
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
@@ -98,7 +103,9 @@ public sealed class RocksStore : IAcceptorStore
     /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
     public Action<TimeSpan>? Synced { get; set; }
 
-    /// <summary>The space that a scrub holds back is needed.</summary>
+    /// <summary>
+    /// Whether the disk is so full that a running scrub should end, and release the old files that it keeps.
+    /// </summary>
     public bool IsShortOfSpace => _reclaimer.IsUrgent || _reserve.IsRunningOutSince(_leftAtScrub);
 
     /// <summary>
@@ -146,6 +153,7 @@ public sealed class RocksStore : IAcceptorStore
                 holds = row?.Register is { } register && register.Holds(accepted, epoch);
             else
                 holds = _cache.Holds(key, accepted, epoch);
+            // If a commit began or ended meanwhile, the cache may have shown a row that other readers do not see.
             if (ReferenceEquals(_inFlight, inFlight)) return holds;
         }
     }
@@ -180,6 +188,7 @@ public sealed class RocksStore : IAcceptorStore
     public void Commit(StoreBatch batch)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
+        // After a failed commit, memory and disk may disagree, so no further vote can be trusted (R5).
         if (_isBroken) throw StoreErrors.Broken(_folder.Path);
         if (batch.IsEmpty) return;
         try
@@ -194,6 +203,7 @@ public sealed class RocksStore : IAcceptorStore
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
+            // Only after the sync: a mark that is ahead of the database would look like data loss after a crash.
             _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
             if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
             _keys.Add(prepared);
@@ -206,15 +216,18 @@ public sealed class RocksStore : IAcceptorStore
         }
         catch (Exception e)
         {
-            // It is unknown what is on disk now. A second sync may report success for lost pages; only a restart
-            // reads what is really there.
+            // It is unknown what is on disk now. A second sync may report success for lost pages; only a restart reads
+            // what is really there (R5).
             _isBroken = true;
             if (e is StoreException { IsDamage: true } damage) throw _damage.Recorded(damage);
             throw;
         }
     }
 
-    /// <remarks>Without its ballot in memory, a large record is read and unpacked just to confirm a get.</remarks>
+    /// <remarks>
+    /// A store of mostly large records also loads its ballots. Otherwise a whole record would be read and decompressed
+    /// just to confirm a get.
+    /// </remarks>
     public bool CountKeys() => Census.Failure is { } failure
         ? throw failure
         : _keys.CountPage(this) || (!IsMostlySorted && _cache.LoadBallots(State.Epoch, Changes));
@@ -322,12 +335,15 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    /// <summary>Waits for the reads in progress. Everything committed is already on disk.</summary>
+    /// <summary>
+    /// Closes the store after the reads in progress have ended. Everything committed is already on disk.
+    /// </summary>
     public void Dispose()
     {
         if (_isDisposed) return;
         _isDisposed = true;
         _summary.Settle();
+        // After a failure the statistics may not match the disk, and the next start would trust them.
         if (!_isBroken && Loss is null && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
         _reclaimer.Dispose();
         _writer.Dispose();
@@ -336,10 +352,11 @@ public sealed class RocksStore : IAcceptorStore
         _folder.Dispose();
     }
 
-    /// <summary>Changes whenever rows are erased.</summary>
+    /// <summary>A counter that increases with every commit that erases rows.</summary>
     internal long Erasures => _keys.Erasures;
 
-    /// <param name="erasures"><see cref="Erasures"/> before the scan that found the key: its row may be gone.</param>
+    /// <summary>Whether a key that a scan has found is known to have a value, without reading its row.</summary>
+    /// <param name="erasures"><see cref="Erasures"/> from before the scan, to detect that the row may be gone.</param>
     internal bool IsKnownToHaveValue(Key key, long erasures) => _keys.IsKnownToHaveValue(key, erasures);
 
     internal RowWalks Walks
@@ -371,8 +388,8 @@ public sealed class RocksStore : IAcceptorStore
     private RocksIterator? Once(KeySpan span) => span.IsEmpty ? null : _database.Registers.Rows(span, snapshot: 0);
 
     /// <summary>
-    /// What can take the place of a row that is overwritten unread (rule R67), or null. Only the current clear epoch
-    /// counts, because the fingerprints of older ones outlast a sweep of their rows.
+    /// A placeholder that lets an accept overwrite a row without reading it (rule R67), or null. Only the current clear
+    /// epoch qualifies: a fingerprint of an older one may belong to a row that has been erased.
     /// </summary>
     private StoredRow? StandIn(Key key, Ballot accepted, long epoch) =>
         epoch == ClearEpochs.Of(key, State.Epoch) ? _cache.StandIn(key, accepted, epoch) : null;
@@ -402,26 +419,37 @@ public sealed class RocksStore : IAcceptorStore
     /// </summary>
     private StoredRow? Row(Key key, bool isOnce)
     {
-        // A repeated read caches its blocks. On a disk whose reads outlast a commit, it would otherwise never end.
-        for (var isFirstTry = true; ; isFirstTry = false)
+        // Retries fill the block cache. Otherwise, on a disk whose reads take longer than a commit, every try would
+        // overlap a commit and the loop would never end.
+        var hasTried = false;
+        while (true)
         {
+            var isFirstTry = !hasTried;
+            hasTried = true;
             var inFlight = _inFlight;
             if (inFlight.TryGet(key, out var before))
             {
+                // The commit in progress replaces this row. It may not be synced yet, so return the old row (R5).
                 if (before?.Register is not { IsStandIn: true }) return before;
+                // A placeholder lacks the value. Read the old row from the database or, if it is gone, wait for the new
+                // one to be published.
                 if (Find(key, isOnce) is { } stored && stored.Change == before.Change) return stored;
                 AwaitPublished(inFlight.LastChange);
                 continue;
             }
             var isCached = _cache.TryGet(key, out var row);
             if (!isCached) row = Find(key, isOnce && isFirstTry);
+            // Retry if a commit overlapped the read: its row may be newer than what a later reader would see.
             if (!ReferenceEquals(_inFlight, inFlight)) continue;
             if (!isCached && !isOnce) Install(key, row, inFlight);
             return row;
         }
     }
 
-    /// <summary>A method of its own, so that a read from the cache allocates no closure.</summary>
+    /// <summary>
+    /// Caches a row unless a commit has begun or ended since it was read. A separate method, so that a cache hit
+    /// allocates no closure.
+    /// </summary>
     private void Install(Key key, StoredRow? row, CommitInFlight inFlight) =>
         _cache.Install(key, row, () => ReferenceEquals(_inFlight, inFlight));
 
@@ -448,8 +476,8 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// An iterator may show a commit that is synced and will be published within moments. To leave out its rows would
-    /// leave out keys that it has moved: their older rows are gone.
+    /// Waits until the commit with this change number is visible to all readers. An iterator may see a synced commit
+    /// just before that, and cannot skip its rows, because the older rows of those keys are gone.
     /// </summary>
     private void AwaitPublished(long change)
     {
@@ -458,26 +486,28 @@ public sealed class RocksStore : IAcceptorStore
                 throw StoreErrors.Broken(_folder.Path);
     }
 
-    /// <summary>From here to <see cref="Publish"/> the keys of the commit read as before it.</summary>
+    /// <summary>
+    /// Marks a commit as in progress. Until <see cref="Publish"/>, readers get the old rows of its keys.
+    /// </summary>
     private void Begin(PreparedCommit commit) =>
         _cache.Exclusively(() => _inFlight = new(commit.Before, commit.State.LastChange));
 
-    /// <summary>
-    /// The order matters: a floor is visible before its row disappears, and a change number is published once
-    /// everything up to it is visible.
-    /// </summary>
+    /// <summary>Makes a synced commit visible to readers.</summary>
     private void Publish(PreparedCommit commit)
     {
         if (_cache.MissesBallots) _cache.Fit(commit.State.Count);
         foreach (var row in commit.After)
             _cache.Replace(row.Key, row.Register is null ? null : row, admits: !_copies.ContainsKey(row.Key));
         _copies.Clear();
+        // Publish the highest erased ballot before the erased rows disappear. Otherwise a reader could find neither a
+        // row's promise nor the bound that replaces it (R27).
         _committed = commit.State with { LastChange = _committed.LastChange };
         _cache.Exclusively(() =>
         {
             if (commit.Survivors is not null) _cache.Clear();
             _inFlight = CommitInFlight.None();
         });
+        // Publish the change number last: its readers rely on seeing every row up to it.
         _committed = commit.State;
     }
 }

@@ -8,7 +8,9 @@ namespace OrleansKv.Storage;
 /// <param name="awaitPublished">Returns once the commit with this change number is visible to all readers.</param>
 internal sealed class RowWalks(string folder, RocksDatabase database, DamageRecord damage, Action<long> awaitPublished)
 {
-    /// <summary>A scan of more rows is a part of a long pass, such as a count, and leaves the cache alone.</summary>
+    /// <summary>
+    /// The most rows for which a scan fills the block cache. A larger scan is part of a long pass, such as a count.
+    /// </summary>
     private const int CachedScan = 256;
 
     public List<ChangedKey> Changes(long since, int limit)
@@ -24,6 +26,7 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
                 awaitPublished(changed.Change);
                 changes.Add(changed);
             }
+            // An error also ends the iterator. Unchecked, it would look as if there were no more changes.
             database.Check(rows);
             return changes;
         }
@@ -33,7 +36,9 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
         }
     }
 
-    /// <summary>It stops at the limit: the next step could pass many erased rows.</summary>
+    /// <summary>
+    /// Reads up to a limit of rows. It does not advance past the last, as that could step through many deleted rows.
+    /// </summary>
     public List<T> Scan<T>(KeySpan span, bool descending, int limit, bool withRecords, Func<RocksIterator, T> read)
     {
         var found = new List<T>();
@@ -49,7 +54,8 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
             : database.Registers.Keys(span, isOnce: limit > CachedScan);
     }
 
-    /// <param name="open">Returns null if there are no rows.</param>
+    /// <summary>Passes each row of an iterator to a function, until that returns false.</summary>
+    /// <param name="open">Opens the iterator; returns null if there are no rows.</param>
     public void Visit(Func<RocksIterator?> open, bool descending, Func<Key, Register, bool> next) => Walk(
         open, descending, rows => Published(rows.Value) is not { Register: { } row, Key: var key } || next(key, row));
 
@@ -62,7 +68,10 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
             return next(record);
         });
 
-    /// <summary>A record of an iterator, once peers can learn its change number (rule R39).</summary>
+    /// <summary>
+    /// Decodes a record, and waits until its commit is published. A peer must not see a row before it can learn the
+    /// row's change number, by which it would later detect that this disk has lost it (rule R39).
+    /// </summary>
     public StoredRow Published(ReadOnlySpan<byte> record)
     {
         var row = RecordCodec.Decode(record);
@@ -83,6 +92,7 @@ internal sealed class RowWalks(string folder, RocksDatabase database, DamageReco
             using var rows = open();
             if (rows is null) return;
             for (rows.Begin(descending); rows.IsValid && next(rows);) rows.Step(descending);
+            // An error also ends the iterator. Unchecked, it would make the remaining keys look absent.
             database.Check(rows);
         }
         catch (CodecException e)

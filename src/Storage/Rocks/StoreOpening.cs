@@ -6,7 +6,10 @@ namespace OrleansKv.Storage;
 /// <summary>Opens the database of a data folder, or creates it.</summary>
 internal static class StoreOpening
 {
-    /// <param name="found">Whose database the folder has, which was read and belongs to this node; null: none.</param>
+    /// <summary>Opens the folder's database for writing, after creating or converting it if necessary.</summary>
+    /// <param name="found">
+    /// The identity of the existing database, already checked to be this node's; null if there is none.
+    /// </param>
     public static OpenStore Open(StoreFolder folder, NodeId node, StoreOptions options, StoreIdentity? found)
     {
         if (found is not null)
@@ -36,10 +39,10 @@ internal static class StoreOpening
     }
 
     /// <summary>
-    /// Writes a new database beside the place of the store. It gets its name when it is complete, so that a database
-    /// with that name is never half-written.
+    /// Builds a new database in a temporary folder and renames it when it is complete, so that a start never finds a
+    /// half-written one.
     /// </summary>
-    /// <param name="fill">Writes the rows, and returns what the store has besides.</param>
+    /// <param name="fill">Writes the rows, and returns the store's metadata.</param>
     public static void Create(string folder, StoreOptions options, Func<RocksDatabase, StoreWriter, StoredMeta> fill)
     {
         var path = StoreFolder.NewDatabaseIn(folder);
@@ -47,7 +50,7 @@ internal static class StoreOpening
         StoredMeta meta;
         try
         {
-            // RocksDB takes no writes past its log if it reuses logs.
+            // Loading bypasses the write-ahead log, which RocksDB does not allow while it recycles logs.
             using var database = new RocksDatabase(folder, path, options with { HasSpareLog = false }, readOnly: false);
             using var writer = new StoreWriter(database);
             meta = fill(database, writer);
@@ -58,6 +61,7 @@ internal static class StoreOpening
             DeleteUnfinished(folder); // it may have filled the disk
             throw;
         }
+        // Write the mark before the rename: a database without one counts as having lost data.
         using (var mark = SyncMark.Open(folder, meta.Identity.DiskId))
         {
             mark.Begin(meta.State.Commits, meta.State.LastChange);
@@ -71,7 +75,9 @@ internal static class StoreOpening
         Create(folder, options, (_, _) => new(NewIdentity(node), CommittedState.Nothing with { Level = level }));
     }
 
-    /// <summary>Deletes the database, in one step for whoever starts next.</summary>
+    /// <summary>
+    /// Deletes the database. It is renamed first, so that a crash cannot leave a partial one for the next start.
+    /// </summary>
     public static void Delete(string folder)
     {
         DeleteUnfinished(folder);
@@ -89,7 +95,10 @@ internal static class StoreOpening
         if (Directory.Exists(path)) Directory.Delete(path, recursive: true);
     }
 
-    /// <param name="isNew">It was created by this start, which is in its history already.</param>
+    /// <summary>Opens the database, checks it for lost commits, and durably records this start.</summary>
+    /// <param name="isNew">
+    /// Whether this process has just created the database, which already recorded this start.
+    /// </param>
     private static OpenStore Start(string folder, StoreOptions options, bool isNew)
     {
         StoreFolder.DeleteScrub(folder); // left behind if the process was killed
@@ -102,11 +111,14 @@ internal static class StoreOpening
             state = state with
             {
                 Commits = state.Commits + 1,
+                // A disk that has lost commits may have forgotten promises, so it must never vote again. Store the loss
+                // now, because the mark that reveals it is overwritten below.
                 Loss = state.Loss ?? mark.Loss ?? LossOf(mark.Found, state),
             };
 #pragma warning disable RS0030 // two copies of a folder must have different starts
             if (!isNew) identity = identity.Next(Guid.NewGuid(), state.LastChange);
 #pragma warning restore RS0030
+            // Sync the new boot number before the node proposes, or it could reuse a ballot after a crash (R1).
             using (var writer = new StoreWriter(database)) writer.Start(identity, state);
             mark.Begin(state.Commits, state.LastChange);
             if (state.Level > FeatureLevel.First) StoreBarrier.Put(folder);
@@ -120,11 +132,15 @@ internal static class StoreOpening
         }
     }
 
-    /// <summary>Why the database cannot be what was synced; null if it can.</summary>
+    /// <summary>
+    /// Compares the database with its sync mark, and describes a possible loss of commits; null if there is none.
+    /// </summary>
     internal static string? LossOf(SyncMarkState? mark, CommittedState state)
     {
+        // Without the mark, lost commits could not be told from a write that a crash cut short.
         if (mark is not { } seen)
             return $"{SyncMark.FileName}, which says how far the store was synced, is missing or damaged";
+        // The mark is written after each commit, so it may lag behind an intact database, but never lead it.
         if (seen.Commits <= state.Commits) return null;
         return $"the store was synced up to commit {seen.Commits} (change {seen.LastChange}), but ends at commit"
             + $" {state.Commits} (change {state.LastChange}): one of its files is damaged or outdated";
@@ -143,5 +159,7 @@ internal static class StoreOpening
     }
 }
 
-/// <summary>An open store.</summary>
+/// <summary>
+/// The open database and sync mark, with the metadata, from which a <see cref="RocksStore"/> is built.
+/// </summary>
 internal sealed record OpenStore(RocksDatabase Database, SyncMark Mark, StoreIdentity Identity, CommittedState State);

@@ -6,12 +6,12 @@ using OrleansKv.Consensus.Slots;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The store of a node that does not run, read for a recovery. Nothing in the folder is changed. What is damaged is
-/// passed over and counted.
+/// Reads the store of a stopped node for a recovery, without changing its folder. Damaged records are skipped and
+/// counted.
 /// </summary>
 public sealed class StoreSalvage : IDisposable
 {
-    /// <summary>Change numbers are below it.</summary>
+    /// <summary>An exclusive upper bound on change numbers.</summary>
     private const long ChangeEnd = 1L << 56;
 
     private const int NamedKeys = 20;
@@ -26,7 +26,8 @@ public sealed class StoreSalvage : IDisposable
 
     private StoreSalvage(string folder, StoreFolder? held)
     {
-        (_folder, _lock) = (folder, held);
+        _folder = folder;
+        _lock = held;
         if (TryOpen(out _meta, out var loss) is { } whole)
         {
             _database = whole;
@@ -49,10 +50,14 @@ public sealed class StoreSalvage : IDisposable
     /// <summary>The highest revision that was read so far, also of deleted and cleared keys.</summary>
     public long HighestRevision { get; private set; }
 
-    /// <summary>The keys that a transaction had locked: one replica may hold only a part of it.</summary>
+    /// <summary>
+    /// The number of keys locked by transactions, of which this replica may hold only some of the writes.
+    /// </summary>
     public long Locks { get; private set; }
 
-    /// <summary>The registers that could not be read or, once all entries were read, not be found.</summary>
+    /// <summary>
+    /// The number of registers that could not be read. After all entries were read, it includes missing ones.
+    /// </summary>
     public long Unreadable => _failed;
 
     /// <summary>The names of the first unreadable keys, as far as they are known.</summary>
@@ -86,7 +91,9 @@ public sealed class StoreSalvage : IDisposable
         HighestRevision = _meta?.State.State.Floor.Revision ?? 0;
         var epoch = _meta?.State.State.Epoch
             ?? Keys().Where(key => !key.IsSystem).Select(key => Read(key)?.Epoch ?? 0).DefaultIfEmpty().Max();
-        (_rows, _failed, Locks) = (0, 0, 0);
+        _rows = 0;
+        _failed = 0;
+        Locks = 0;
         _unreadable.Clear();
         foreach (var key in Keys())
         {
@@ -175,7 +182,9 @@ public sealed class StoreSalvage : IDisposable
         }
     }
 
-    /// <summary>A locked entry gets the write that this replica's copy of the slot has for it.</summary>
+    /// <summary>
+    /// Resolves an entry's transaction lock from this replica's copy of the transaction's commit record.
+    /// </summary>
     private Entry Resolved(Key key, Entry entry)
     {
         if (entry.Lock is not { } held) return entry;
@@ -192,7 +201,8 @@ public sealed class StoreSalvage : IDisposable
     }
 
     /// <summary>
-    /// All keys, in byte order. If the registers cannot be listed any further, the changes have the rest.
+    /// Lists all keys in byte order. If damage ends the scan of the registers, the rest comes from the index of
+    /// changes.
     /// </summary>
     private IEnumerable<Key> Keys()
     {
@@ -216,7 +226,8 @@ public sealed class StoreSalvage : IDisposable
             for (rows.Seek(ChangeRow.Key(next)); rows.IsValid; rows.Next())
             {
                 if (TryReadChange(rows) is not { } changed) continue;
-                (next, step) = (changed.Change, 1);
+                next = changed.Change;
+                step = 1;
                 if (after is null || KeyOrder.Instance.Compare(changed.Key.Text, after) > 0) keys.Add(changed.Key);
             }
             if (IsWhole(rows)) break;
@@ -236,7 +247,7 @@ public sealed class StoreSalvage : IDisposable
         }
     }
 
-    /// <summary>Whether the rows ended because there are no more.</summary>
+    /// <summary>Whether the iterator ended normally, rather than because of an error.</summary>
     private bool IsWhole(RocksIterator rows)
     {
         try

@@ -23,7 +23,9 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     private volatile bool _isMeasured;
     private long _writtenSince;
 
-    /// <summary>The room on the disk, at most 0.1 s old, or one <see cref="Step"/> in written bytes.</summary>
+    /// <summary>
+    /// How full the disk or quota is. Measured again after 0.1 s, or after <see cref="Step"/> bytes were written.
+    /// </summary>
     /// <remarks>
     /// It does not throw, because requests and pings ask for it. If the folder is gone, the next commit measures again,
     /// and its failure stops the node.
@@ -58,7 +60,9 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
         }
     }
 
-    /// <summary>Bytes by which the store may still grow, with the reserve; as fresh as <see cref="Room"/>.</summary>
+    /// <summary>
+    /// The bytes by which the store may still grow, including the reserve. Measured as often as <see cref="Room"/>.
+    /// </summary>
     public long Left
     {
         get
@@ -74,7 +78,9 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// <summary>Whether values are refused only because of the quota: the disk itself has room.</summary>
     public bool IsOnlyOverQuota => Room != DiskRoom.Ample && _roomOnDisk == DiskRoom.Ample;
 
-    /// <summary>The growth that is worth a new look: a sixteenth of the reserve, or of a smaller quota.</summary>
+    /// <summary>
+    /// The written bytes that trigger a new measurement: a sixteenth of the reserve, or of a smaller quota.
+    /// </summary>
     public long Step => options.WithinQuota(Volatile.Read(ref _reserve) / 16, parts: 16);
 
     /// <summary>Whether the disk is nearly full, and has lost more room than an idle node takes meanwhile.</summary>
@@ -82,12 +88,13 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - Step;
 
     /// <summary>
-    /// Whether the disk is losing its last room. It is true a little sooner than <see cref="HasShrunkSince"/>, before
-    /// values are refused.
+    /// Whether less than twice the reserve is left, and a quarter of the reserve has been used since an earlier
+    /// <see cref="Left"/>. Unlike <see cref="HasShrunkSince"/>, this can be true before values are refused.
     /// </summary>
     public bool IsRunningOutSince(long left)
     {
-        var (now, reserve) = (Left, Volatile.Read(ref _reserve));
+        var now = Left;
+        var reserve = Volatile.Read(ref _reserve);
         return now < Math.Min(2 * reserve, left - (reserve / 4));
     }
 
@@ -106,10 +113,11 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             Volatile.Write(ref _writtenSince, 0);
             var now = use();
             _reserve = options.ReserveOn(now.DiskBytes);
-            // A merge in progress had room when it began, and needs no ballast.
+            // A running compaction had room when it began, so the ballast file need not be released for it.
             var usable = now.IsCompacting ? now.FreeBytes : Unclaimed(now);
             if (ballast?.Adjust(usable, surplus: Unclaimed(now) - _reserve) == true) now = use();
-            var (free, unclaimed) = (now.FreeBytes, Unclaimed(now));
+            var free = now.FreeBytes;
+            var unclaimed = Unclaimed(now);
             _roomOnDisk = IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
                 : IsBelow(unclaimed, 6, DiskRoom.Full) ? DiskRoom.Full
                 : IsBelow(unclaimed, 8, DiskRoom.Low) ? DiskRoom.Low
@@ -125,15 +133,15 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             Volatile.Write(ref _left, left);
             Volatile.Write(ref _spare, SpareOf(free));
 
-            // What was refused is accepted again only with an eighth more, or it would change at every commit.
+            // Leaving a state takes an extra eighth of the reserve. Otherwise the state could flip at every commit.
             bool IsBelow(long bytes, int eighths, DiskRoom room) =>
                 bytes < _reserve * (eighths + (_roomOnDisk >= room ? 1 : 0)) / 8;
         }
     }
 
     /// <summary>
-    /// Applies the margins of the disk to the quota. They shrink with a small quota, which they could otherwise exceed:
-    /// then not even an empty store would accept values again.
+    /// How full the quota is. The margins are those of the disk, but shrink with a small quota: if they exceeded it,
+    /// not even an empty store would accept values again.
     /// </summary>
     private DiskRoom RoomInQuota()
     {
@@ -154,9 +162,13 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     }
 
     /// <summary>
-    /// The free space without what the next merge needs beyond the reserve. Without that room, commits stall for good.
+    /// The free space, minus what the next compaction needs beyond the reserve. If that compaction cannot run, commits
+    /// stall forever.
     /// </summary>
-    /// <remarks>Values stop at three quarters of the reserve, where the merge and four memtables must fit.</remarks>
+    /// <remarks>
+    /// Values are refused once only three quarters of the reserve are free. The compaction and four memtables must
+    /// still fit at that point.
+    /// </remarks>
     private long Unclaimed(DiskUse now) => now.MergeBytes == 0
         ? now.FreeBytes
         : now.FreeBytes - Math.Max(0, now.MergeBytes + (4 * options.MemtableBytes) - (_reserve * 3 / 4));

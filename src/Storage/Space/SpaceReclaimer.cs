@@ -20,7 +20,10 @@ internal sealed class SpaceReclaimer : IDisposable
     private const long LowSlack = 1 << 20;
     private const double OldestShare = 0.25;
 
-    /// <summary>Each rewrites all levels, so old files are left alone on a disk with little room.</summary>
+    /// <summary>
+    /// The most compactions that rewriting the blob files of old releases may take. Each rewrites all levels, so those
+    /// files are left alone if the free space would require more.
+    /// </summary>
     private const int MaxPasses = 8;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
@@ -58,12 +61,13 @@ internal sealed class SpaceReclaimer : IDisposable
         _timer = _time.CreateTimer(_ => StartIfDue(), null, Pause, Pause);
     }
 
-    /// <summary>The disk is nearly full, and space could be returned.</summary>
+    /// <summary>Whether the disk is nearly full and a compaction could free space.</summary>
     public bool IsUrgent => _reserve.Room != DiskRoom.Ample && IsDue();
 
-    /// <summary>The fewest bytes that are worth returning.</summary>
+    /// <summary>The fewest bytes that a compaction must free to be worthwhile.</summary>
     private long SmallestGain => _options.WithinQuota(LowSlack, parts: 64);
 
+    /// <summary>Updates the estimates of live and superseded bytes after a commit.</summary>
     /// <param name="written">Bytes of the records of a commit.</param>
     /// <param name="superseded">Bytes of the records that it replaced or erased.</param>
     public void Count(long written, long superseded)
@@ -80,7 +84,7 @@ internal sealed class SpaceReclaimer : IDisposable
         _timer.Change(TimeSpan.Zero, Pause);
     }
 
-    /// <summary>Nearly all records were erased at once: a compaction is due, and copies little.</summary>
+    /// <summary>Schedules an immediate compaction after a <see cref="Sweep"/>, which leaves little to copy.</summary>
     public void Swept()
     {
         Volatile.Write(ref _live, 0);
@@ -124,6 +128,7 @@ internal sealed class SpaceReclaimer : IDisposable
         }
     }
 
+    /// <summary>Whether enough bytes are superseded to justify a compaction. A nearly full disk needs fewer.</summary>
     /// <param name="stored">Bytes of the files that hold the records.</param>
     internal static bool IsWorthwhile(long superseded, long stored, DiskRoom room, long smallestGain = LowSlack) =>
         room == DiskRoom.Ample ? superseded > Slack + (stored / 2) : superseded > smallestGain + (stored / 64);
@@ -131,7 +136,9 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool IsWorthwhileWhenShort(long superseded) =>
         IsWorthwhile(superseded, _database.RegisterBytes, DiskRoom.Low, SmallestGain);
 
-    /// <summary>Whether the last compaction returned nothing, and another one would do no better yet.</summary>
+    /// <summary>
+    /// Whether to back off because the last compaction freed nothing, and another would do no better yet.
+    /// </summary>
     private bool IsPausing() =>
         _failedAt is { } failed && _time.GetElapsedTime(failed) < PauseWithoutSuccess
         && !(IsDueForQuota() && IsWorthwhileWhenShort(Volatile.Read(ref _supersededSince)));
@@ -139,20 +146,23 @@ internal sealed class SpaceReclaimer : IDisposable
     /// <returns>Which share of the files to copy, and the bytes that this may use; null if nothing is due.</returns>
     private (double Share, long Spare)? Plan()
     {
-        // Commits are counted uncompressed, so the count outgrows the files. Deletes then make a compaction due early.
+        // Commits are counted uncompressed, so the estimate of live bytes outgrows the files: cap it at their size.
+        // Deletes, also counted uncompressed, then make a compaction due early.
         var excess = Volatile.Read(ref _live) - _database.MemoryBytes - _database.LiveBytes;
         if (excess > 0) Interlocked.Add(ref _live, -excess);
         if (IsDueForQuota()) return (1, _reserve.Spare);
         if (IsDue()) return (_reserve.Room == DiskRoom.Ample ? OldestShare : 1, _reserve.Spare);
         if (!_mayHaveOldFiles || _reserve.Room != DiskRoom.Ample) return null;
-        var (old, spare) = (_database.UncompressedShare(), _reserve.Spare / 2); // the other half is for clients
+        var old = _database.UncompressedShare();
+        var spare = _reserve.Spare / 2; // the other half is for clients
         _mayHaveOldFiles = old > 0 && spare * MaxPasses >= _database.RegisterBytes;
         return _mayHaveOldFiles ? (old, spare) : null;
     }
 
     private bool IsDue()
     {
-        var (stored, room) = (_database.RegisterBytes, _reserve.Room);
+        var stored = _database.RegisterBytes;
+        var room = _reserve.Room;
         if (Volatile.Read(ref _isSwept) == 1 || (room != DiskRoom.Ample && !_isExact)) return true;
         return IsWorthwhile(stored - Volatile.Read(ref _live), stored, room);
     }
@@ -160,8 +170,8 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool IsDueForQuota()
     {
         var superseded = _database.RegisterBytes - Volatile.Read(ref _live);
-        // That estimate misses what was overwritten during a compaction. Later merges correct it, but a store that
-        // refuses values has none.
+        // That estimate misses what was overwritten during a compaction. RocksDB's own compactions correct it later,
+        // but a store that refuses values triggers none.
         if (_reserve.IsOnlyOverQuota)
             return IsWorthwhileWhenShort(Math.Max(superseded, Volatile.Read(ref _supersededSince)));
         return superseded > _reserve.QuotaLeft && IsWorthwhileWhenShort(superseded);

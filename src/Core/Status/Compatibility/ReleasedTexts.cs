@@ -15,13 +15,16 @@ internal static partial class ReleasedTexts
     public static WriteResult FromOlderPeer(WriteResult result) =>
         result is WriteResult.Unknown(Forgotten) unknown ? unknown with { IsForgotten = true } : result;
 
-    /// <returns>Null unless it is one of the problems that programs act on.</returns>
+    /// <summary>
+    /// Derives the problem code from an older node's message; null unless programs act on that problem.
+    /// </summary>
     public static string? CodeOfProblem(string node, string? problem) =>
         problem is null ? null
         : problem.StartsWith($"{node} has no vote: ", StringComparison.Ordinal) ? ProblemCodes.NoVote
         : problem.StartsWith($"the new disk of {node} ", StringComparison.Ordinal) ? ProblemCodes.Filling
         : null;
 
+    /// <summary>Parses an older node's progress in converting or restoring its store.</summary>
     /// <param name="detail">The detail of a "not-ready" answer.</param>
     /// <returns>No code unless the node is opening its store.</returns>
     public static (string? Code, int Percent) OpeningIn(string detail) =>

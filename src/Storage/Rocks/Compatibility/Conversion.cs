@@ -48,7 +48,9 @@ internal static class Conversion
             throw StoreErrors.NotConverted(folder, $"{legacy.Meta.State.Count} rows were expected, {count} were found");
     }
 
-    /// <summary>Every row is read twice: to be written, and to be compared.</summary>
+    /// <summary>
+    /// Reports the progress of a conversion in percent. Every row counts twice: when written, and when verified.
+    /// </summary>
     private sealed class Steps(long rows, Action<int>? tell)
     {
         private long _done;

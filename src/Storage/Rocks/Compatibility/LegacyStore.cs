@@ -52,6 +52,7 @@ internal sealed class LegacyStore : IDisposable
     {
         if (StoreBarrier.IsIn(folder)) return false;
         var isThere = File.Exists(FileIn(folder)) && new FileInfo(FileIn(folder)).Length > 0;
+        // A log without its database means that data was lost. Starting an empty store would hide that.
         if (!isThere && File.Exists(FileIn(folder) + "-wal"))
             throw StoreErrors.Damaged(folder, "store.db is missing, but its store.db-wal is there");
         return isThere;
@@ -80,6 +81,7 @@ internal sealed class LegacyStore : IDisposable
         if (HasFile(folder))
         {
             using var legacy = OpenRemains(folder);
+            // Only this disk's old store was converted. Deleting another one would destroy its data.
             if (legacy.Meta.Identity.DiskId != disk) throw StoreErrors.TwoStores(folder, "is another disk's");
         }
         Delete(folder);
@@ -137,7 +139,8 @@ internal sealed class LegacyStore : IDisposable
     {
         try
         {
-            var (application, version) = ((long)Scalar("PRAGMA application_id")!, (long)Scalar("PRAGMA user_version")!);
+            var application = (long)Scalar("PRAGMA application_id")!;
+            var version = (long)Scalar("PRAGMA user_version")!;
             if (application != ApplicationId) throw StoreErrors.NotAStore(_folder);
             if (version is < 1 or > NewestVersion) throw StoreErrors.UnknownVersion("store.db", version, NewestVersion);
         }
@@ -165,18 +168,23 @@ internal sealed class LegacyStore : IDisposable
         return identity is null ? throw new CodecException("the identity is missing") : new(identity, state);
     }
 
-    /// <summary>Rows of the log above the highest change of the table are newer than it.</summary>
+    /// <summary>
+    /// Replays the rows of the "log" table that are newer than the "registers" table, and returns the resulting state.
+    /// </summary>
     private CommittedState ReadLog(CommittedState state)
     {
         var done = (long)Scalar("SELECT coalesce(max(change), 0) FROM registers")!;
-        var (expected, last, count) = ((long)Scalar("SELECT coalesce(min(id), 0) FROM log")!, 0L, 0L);
+        var expected = (long)Scalar("SELECT coalesce(min(id), 0) FROM log")!;
+        var last = 0L;
+        var count = 0L;
         using var command = Command("SELECT id, batch FROM log ORDER BY id");
         using var reader = command.ExecuteReader();
         while (reader.Read())
         {
             if (reader.GetInt64(0) != expected++) throw new CodecException($"log row {expected - 1} is missing");
             var from = RecordEnvelope.Open((byte[])reader.GetValue(1));
-            (last, count) = (from.Number(), from.Number());
+            last = from.Number();
+            count = from.Number();
             for (var rows = from.Number(); rows > 0; rows--)
                 if (RecordCodec.Read(ref from) is var row && row.Change > done)
                     _logged[row.Key] = row;

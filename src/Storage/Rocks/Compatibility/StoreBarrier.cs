@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// An empty store.db of a version that no program knows. Programs that keep their store in SQLite see nothing else in a
-/// folder: without this file they would start an empty node beside the real store.
+/// An empty store.db with an unknown version, which stops the old SQLite-based release from using this folder. That
+/// release looks only for store.db, and would otherwise start an empty node beside the real store.
 /// </summary>
 /// <remarks>
 /// Programs of feature level 1 refuse it too. So it is written only after a conversion or above that level, and going
@@ -12,7 +12,7 @@ namespace OrleansKv.Storage;
 /// </remarks>
 internal static class StoreBarrier
 {
-    /// <summary>One page of the smallest size. A store has several.</summary>
+    /// <summary>The size of the barrier file: one minimal SQLite page. A real store has several pages.</summary>
     private const short Bytes = 512;
 
     private const int Version = 3;
@@ -20,7 +20,7 @@ internal static class StoreBarrier
     public static bool IsIn(string folder) =>
         new FileInfo(LegacyStore.FileIn(folder)) is { Exists: true, Length: Bytes };
 
-    /// <summary>Writes it again if only its beginning is left. It has no data that a start could miss.</summary>
+    /// <summary>Rewrites a truncated barrier file. That is safe because the file holds no data.</summary>
     public static void Repair(string folder)
     {
         var path = LegacyStore.FileIn(folder);
@@ -30,7 +30,7 @@ internal static class StoreBarrier
         Put(folder);
     }
 
-    /// <summary>Writes it, unless there is a store.db. If that fails, the next start tries again.</summary>
+    /// <summary>Writes the barrier file, unless a store.db exists. If that fails, the next start tries again.</summary>
     public static void Put(string folder)
     {
         var path = LegacyStore.FileIn(folder);
@@ -45,7 +45,7 @@ internal static class StoreBarrier
         }
     }
 
-    /// <remarks>The offsets are those of the header of an SQLite 3 file.</remarks>
+    /// <summary>Builds an SQLite 3 file without tables. The offsets are those of SQLite's file header.</summary>
     private static byte[] Page()
     {
         var page = new byte[Bytes];
