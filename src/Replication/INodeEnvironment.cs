@@ -17,7 +17,7 @@ internal interface INodeEnvironment
     /// <inheritdoc cref="ClusterStatus.ExpiringAuthority"/>
     string? ExpiringAuthority => null;
 
-    /// <summary>Null if the node keeps nothing beside its store.</summary>
+    /// <summary>Keeps a clock reading across restarts; null if the node saves nothing outside its store.</summary>
     IClockMemory? ClockMemory => null;
 
     /// <summary>Creates the thread of the writer of a replica.</summary>
@@ -29,7 +29,7 @@ internal interface INodeEnvironment
     /// <summary>Runs a loop that reads the disk between its awaits, on threads that serve no request.</summary>
     Task RunInBackground(Func<Task> loop) => loop();
 
-    /// <summary>The way to the node's own replica.</summary>
+    /// <summary>Wraps the link to the node's own replica. By default the link is used as it is.</summary>
     IReplicaLink Local(IReplicaLink link) => link;
 
     IPeerTransport Transport(NodeId peer, string address);

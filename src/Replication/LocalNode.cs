@@ -7,7 +7,7 @@ using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication;
 
-/// <summary>This node as its peers see it.</summary>
+/// <summary>Answers the hellos and requests of peers, by passing each to the responsible part of this node.</summary>
 internal sealed class LocalNode(
     Voters voters, Replica replica, NodeOperations operations, OpenExecutions executions, ReplicaHealth health,
     BackgroundWork background, VoterChanges changes, NumberRange range)
@@ -16,7 +16,8 @@ internal sealed class LocalNode(
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
 
     /// <summary>
-    /// The reply of a replica that is catching up: it would refuse late records, and each would need a repair.
+    /// The refusal to promise a ballot for many keys while the replica is catching up. The promise would make it reject
+    /// the records that it has missed, and each would need a repair.
     /// </summary>
     private static readonly PeerReply.Unreachable CatchingUp = new("The replica is catching up.");
 
@@ -39,7 +40,7 @@ internal sealed class LocalNode(
 
     public NodeId? Saw(FrameStamp stamp) => voters.Saw(stamp);
 
-    /// <summary>The read of a key in memory is answered on the thread of the stream.</summary>
+    /// <summary>Answers a consensus request. A read of a key in memory is answered on the calling thread.</summary>
     public void Answer(PeerRequest.Protocol request, IReplyReceiver receiver)
     {
         if (RefusalOf(request) is { } refusal) receiver.Receive(replica.Node, refusal.ToReply());
@@ -70,8 +71,8 @@ internal sealed class LocalNode(
     });
 
     /// <summary>
-    /// Whether a node is answered but not believed, such as a removed one that is no longer listed. A node that is in
-    /// touch with other voters learns from them; any other may be behind, and know none of the current ones.
+    /// Whether to ignore the content of a node's hello, because it is neither listed nor a voter. That applies only
+    /// while this node reaches a majority with other voters: otherwise its own list of voters may be outdated.
     /// </summary>
     private bool IsStranger(NodeId node) => !voters.Listed.Contains(node) && !voters.IsOfCluster(node)
         && voters.Quorum.Members.Count > 1 && health.HasMajority;
@@ -80,6 +81,7 @@ internal sealed class LocalNode(
     {
         _ when range.ProblemOf(request) is { } problem => new(problem),
         PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward => null,
+        // A disk without a vote may have lost promises, so it must not be part of any majority (rule R36).
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCurrent => CatchingUp,
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,

@@ -11,12 +11,14 @@ namespace OrleansKv.Replication;
 /// <summary>What a node measures about itself. docs/metrics.md says what each value means.</summary>
 public static class NodeMetrics
 {
-    /// <summary>The meter of all of it.</summary>
+    /// <summary>The name of the meter that publishes the node's metrics.</summary>
     public const string MeterName = "OrleansKv";
 
     private const string Queue = "orleanskv.queue";
 
-    /// <summary>Adds what is counted anyway and read only when it is collected.</summary>
+    /// <summary>
+    /// Registers instruments for counts that the node keeps anyway. They are read only when metrics are collected.
+    /// </summary>
     internal static void Observe(
         Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, PeerLinks links,
         Coordinator transactions)
@@ -68,7 +70,7 @@ public static class NodeMetrics
         "orleanskv.erasing.backlog", () => background.ErasingBacklog, "{change}",
         "Changes older than the grace period that this node has not searched for deleted keys yet.");
 
-    /// <param name="tombstones">Null: not counted yet.</param>
+    /// <param name="tombstones">Returns the number of tombstones, or null if they have not been counted yet.</param>
     internal static void Observe(Meter meter, RocksStore store, Func<long?> tombstones)
     {
         meter.CreateObservableGauge(
@@ -81,13 +83,17 @@ public static class NodeMetrics
     }
 }
 
-/// <summary>The status of the node, as in GET /_/cluster, as gauges. It is made once for each collection.</summary>
+/// <summary>
+/// Publishes the status of GET /_/cluster as gauges. The status is computed once each time that metrics are collected.
+/// </summary>
 internal sealed class StatusMetrics
 {
     private const string Node = "orleanskv.node";
     private const string State = "orleanskv.state";
 
-    /// <summary>The gauges of one collection are read within a few milliseconds.</summary>
+    /// <summary>
+    /// How long a computed status is reused. The gauges of one collection are read within a few milliseconds.
+    /// </summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(100);
 
     private static readonly string[] PeerStates = ["up", "suspected", "unreachable", "not a voter", "joining"];
@@ -99,7 +105,9 @@ internal sealed class StatusMetrics
 
     public StatusMetrics(Meter meter, IClusterView view, TimeProvider time)
     {
-        (_meter, _view, _time) = (meter, view, time);
+        _meter = meter;
+        _view = view;
+        _time = time;
         AddNode();
         AddPeers();
         AddVoters();

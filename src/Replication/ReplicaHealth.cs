@@ -14,7 +14,8 @@ internal sealed class ReplicaHealth(
     CommitMonitor commits, Availability own, LocalProposers local, BackgroundWork background, INodeEnvironment machine)
 {
     /// <summary>
-    /// Whether the rest of the node is about to serve. Until then, the nodes that it takes over from are not removed.
+    /// Whether the rest of this node is still starting. Meanwhile, a change of the voters does not remove the nodes
+    /// that this one replaces.
     /// </summary>
     public Func<bool> IsStarting { get; set; } = () => false;
 
@@ -60,7 +61,7 @@ internal sealed class ReplicaHealth(
         }
     }
 
-    /// <summary>A peer has announced its status before it was asked.</summary>
+    /// <summary>Records a status that a peer has sent without being asked.</summary>
     public void UpdatePeer(PeerRequest.News news) => links.Find(news.Node)?.Update(news.Status);
 
     private ClusterStatus WithDisk(ClusterStatus status)
@@ -74,7 +75,7 @@ internal sealed class ReplicaHealth(
         }
         catch (StoreException e)
         {
-            // Its folder is gone: the next commit stops it.
+            // The data folder is gone. The next commit will stop the node.
             return status with { Problem = e.Message.TrimEnd('.'), ProblemCode = ProblemCodes.DiskFailed };
         }
     }
@@ -82,7 +83,8 @@ internal sealed class ReplicaHealth(
     /// <param name="hangsFor">How long the disk has hung; null if it works.</param>
     private ClusterStatus Report(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
-        var (configuration, change) = (voters.Configuration, background.Driver.Status);
+        var configuration = voters.Configuration;
+        var change = background.Driver.Status;
         var nodes = (voters.Listed | change.Current | change.Next).ToArray().Select(StatusOf).ToArray();
         var problem = WhyNotReady(isReady, isStopping, hangsFor);
         var status = new ClusterStatus(
@@ -168,7 +170,8 @@ internal sealed class ReplicaHealth(
     private NodeStatus Peer(NodeId node)
     {
         var http = voters.Nodes.GetValueOrDefault(node).Http;
-        var (link, late) = (links.Find(node), background.CatchUp.For(node));
+        var link = links.Find(node);
+        var late = background.CatchUp.For(node);
         var isNamed = voters.Known is not { } known || known.Find(node) is not null;
         // Between a voter and a node that is none, there are only hellos.
         if (link is null || !isNamed || voters.IsOutside)

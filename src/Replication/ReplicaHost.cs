@@ -12,8 +12,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication;
 
 /// <summary>
-/// One node's replica with everything around it: builds the parts, starts and stops them, and is what the rest of the
-/// node sees of them.
+/// Builds, starts and stops a node's replica with its peer links, operations and background work. The rest of the node
+/// reaches them through this type.
 /// </summary>
 public sealed class ReplicaHost : IAsyncDisposable
 {
@@ -30,10 +30,11 @@ public sealed class ReplicaHost : IAsyncDisposable
     private Task _running = Task.CompletedTask;
 
     /// <param name="fatal">
-    /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.
+    /// Called when the node must stop, because its disk has failed or it is in the wrong cluster. The exception has a
+    /// one-line message for the operator.
     /// </param>
     /// <param name="noVote">Why this store must not vote, whatever the peers say; null if it may.</param>
-    /// <param name="seed">The seed of the back-offs.</param>
+    /// <param name="seed">The random seed for retry delays.</param>
     internal ReplicaHost(
         ReplicaOptions options, IAcceptorStore disk, ILoggerFactory logs, TimeProvider time,
         Action<Exception> fatal, string? noVote, int seed, INodeEnvironment machine)
@@ -41,7 +42,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         var log = logs.CreateLogger<ReplicaHost>();
         Ids = new(options.Node, disk.Identity.Starts.Current.Id);
         _commits = new(options.Node, time, TimeSpan.FromMilliseconds(options.Timing.Suspicion), log);
-        Replica = new(disk, fatal, machine.Thread, _commits, time, machine.Offload) { IsNeeded = HasNoMajorityRoom };
+        Replica = new(disk, fatal, machine.Thread, _commits, time, machine.Offload)
+        {
+            HasNoMajorityRoom = HasNoMajorityRoom,
+        };
         _voters = new(options, Replica, log, fatal, time, noVote);
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
@@ -83,7 +87,9 @@ public sealed class ReplicaHost : IAsyncDisposable
         _server = machine.Server(Local, logs);
     }
 
-    /// <summary>This node has stored another configuration, and <see cref="Members"/> are those of it.</summary>
+    /// <summary>
+    /// Raised after this node has stored a new voter configuration. <see cref="Members"/> already reflects it.
+    /// </summary>
     public event Action? Switched;
 
     public OperationIdAllocator Ids { get; }
@@ -96,7 +102,7 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     public KeyOwners Owners { get; }
 
-    /// <summary>Where a silo attaches its grains.</summary>
+    /// <summary>This node's proposers, to which a silo attaches its key grains.</summary>
     public LocalProposers Proposers { get; }
 
     public SystemKeys SystemKeys { get; }
@@ -117,7 +123,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
     public string? NoVoteReason => _voters.NoVoteReason;
 
-    /// <summary>The status as known to the replica, without the silo's.</summary>
+    /// <summary>The cluster's status as this replica knows it, without the state of the Orleans silo.</summary>
     public ClusterStatus Status => _health.Status;
 
     /// <summary>The voters, and how far a change of them has come.</summary>
@@ -126,7 +132,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>The old and the new voters; before a cluster is known, the nodes of the cluster file. Cheap.</summary>
     public NodeSet Members => Cluster.Replicas.Quorum.Members;
 
-    /// <summary>Whether this disk was a voter and is none any more. It remembers that across restarts.</summary>
+    /// <summary>Whether this node was removed from the voters. The disk remembers that across restarts.</summary>
     public bool IsRemoved => _voters.Standing == Standing.Removed;
 
     /// <inheritdoc cref="ReplicaHealth.IsStarting"/>
@@ -143,7 +149,7 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     internal NodeOperations Operations { get; }
 
-    /// <summary>What answers the peers.</summary>
+    /// <summary>The handler of hellos and requests from peers.</summary>
     internal LocalNode Local { get; }
 
     internal SeenDisks Seen => _voters.Seen;
@@ -157,7 +163,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
-        (Store.Metrics, _commits.Metrics) = (new(meter, Cluster.Time), commits);
+        Store.Metrics = new(meter, Cluster.Time);
+        _commits.Metrics = commits;
         NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Operations.Transactions);
         NodeMetrics.Observe(meter, _background);
         if (Replica.Store is RocksStore store)
@@ -179,7 +186,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Uses the nodes of a cluster file that was read again. That changes no voter. One call at a time.
+    /// Applies the list of nodes from a reloaded cluster file. It does not change the voters. Calls must not overlap.
     /// </summary>
     /// <returns>Why nothing was changed; null if the list is in use.</returns>
     public string? SetNodes(IReadOnlyDictionary<NodeId, (string Http, string Peer)> nodes)
@@ -197,7 +204,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// Begins to add, remove or replace voters (rules R71 to R78). The voters end the change by themselves, and
     /// <see cref="Voters"/> shows how far it is. It is harmless to ask again.
     /// </summary>
-    /// <param name="patience">For how long it is tried again after a refusal that may pass.</param>
+    /// <param name="patience">How long to keep retrying after a temporary refusal.</param>
     public Task<VoterChangeResult> ChangeVotersAsync(VoterChange change, TimeSpan patience = default) =>
         _changes.RunAsync(change, patience, _stop.Token);
 
@@ -207,16 +214,17 @@ public sealed class ReplicaHost : IAsyncDisposable
         _changes.RunAsync(null, patience, _stop.Token);
 
     /// <summary>Begins to replace the disk of a node by the empty one that it was started with.</summary>
-    /// <returns>Why not; null when it has begun.</returns>
+    /// <returns>The reason for a refusal; null if the replacement has begun.</returns>
     public async Task<string?> ReplaceAsync(NodeId node, TimeSpan patience = default) =>
         (await ChangeVotersAsync(new(Replace: NodeSet.Of(node)), patience)).Refusal;
 
     /// <summary>Begins to compare all replicas (rules R53 to R55); <see cref="Status"/> shows how far it is.</summary>
-    /// <returns>Why not; null when a comparison is in progress.</returns>
+    /// <returns>The reason for a refusal; null if a comparison is now in progress.</returns>
     public string? Verify(long bytesPerSecond) => _background.Verifier.Begin(bytesPerSecond);
 
     /// <summary>
-    /// Called before the node stops: it is no longer ready, and its peers own its keys. It still serves.
+    /// Announces that this node is about to stop, so that its peers take over its keys. It is then no longer ready, but
+    /// still serves requests.
     /// </summary>
     /// <returns>Completes when all reachable peers know, or after the timeout of a round.</returns>
     public Task PrepareToStopAsync() => _health.AnnounceStopAsync(_stop.Token);

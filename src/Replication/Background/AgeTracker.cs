@@ -9,7 +9,8 @@ namespace OrleansKv.Replication.Background;
 internal sealed class AgeTracker(OperationClock clock, long age)
 {
     /// <summary>
-    /// Samples within that age. With the default grace, one a second: erasing comes in no larger bursts.
+    /// The number of samples over the tracked age. With the default grace period that is about one a second, so rows
+    /// are erased in small bursts.
     /// </summary>
     private const int Samples = 1000;
 

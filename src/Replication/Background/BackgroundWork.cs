@@ -35,8 +35,12 @@ internal sealed class BackgroundWork
         NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, ILogger log,
         CancellationToken stop)
     {
-        (_replica, _voters, _cluster) = (replica, voters, cluster);
-        (_watches, _commits, _stop) = (watches, commits, stop);
+        _replica = replica;
+        _voters = voters;
+        _cluster = cluster;
+        _watches = watches;
+        _commits = commits;
+        _stop = stop;
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
@@ -92,9 +96,10 @@ internal sealed class BackgroundWork
     {
         get
         {
-            // In this order: the last row of an older clear epoch raises the floor before the node is tidy, and after
-            // a clear in between it is not tidy any more.
-            var (epoch, isTidy) = (_replica.Store.State.Epoch, _rows.IsTidy);
+            // The order of these reads matters. Erasing the last cleared row raises the floor, so the floor is read
+            // after the flag. A clear in between makes the flag outdated, so the epoch is read twice.
+            var epoch = _replica.Store.State.Epoch;
+            var isTidy = _rows.IsTidy;
             var state = _replica.Store.State;
             return new(state.Epoch, state.Floor.Revision, isTidy && state.Epoch == epoch);
         }
@@ -126,7 +131,8 @@ internal sealed class BackgroundWork
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     /// <summary>
-    /// Records the first time that a majority was reached: from then on this node is authoritative for its cluster.
+    /// Waits until this node first reaches a majority. From then on it does not stop when it meets a node of another
+    /// cluster.
     /// </summary>
     private async Task AwaitMajorityAsync(Func<bool> hasMajority)
     {
@@ -138,8 +144,8 @@ internal sealed class BackgroundWork
     }
 
     /// <summary>
-    /// What was seen of the peers is stored with the next commit; without one, within a second (rule R39). Slow commits
-    /// and wrong clocks are logged at the same times, and the store is measured.
+    /// Does the chores of every second, such as measuring the store and logging slow commits and wrong clocks. It also
+    /// stores the peers' change numbers if no other commit has done so (rule R39).
     /// </summary>
     private async Task TickAsync()
     {

@@ -1,31 +1,40 @@
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Bounds what catch-up and the filling of a new disk take from clients. By default it works without a pause while no
-/// client uses the replica, and rests for longer the busier they keep it. The operator may set a rate instead.
+/// Throttles catch-up and the filling of a new disk, so that they do not slow clients down. By default there are no
+/// pauses on an idle replica, and longer ones the busier it is. The operator may set a fixed rate instead.
 /// </summary>
-/// <param name="recordsPerSecond">From all peers together; 0: no bound; null: it adapts.</param>
+/// <param name="recordsPerSecond">
+/// The rate limit for all peers together; 0 for no limit, or null to adapt to the load.
+/// </param>
 /// <param name="served">Counts the requests of clients at the replica.</param>
 internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func<long> served)
 {
     /// <summary>Each full 16 KiB of a value counts as one more record.</summary>
     private const int RecordBytes = 16 * 1024;
 
-    /// <summary>To compare a row costs a lookup here; to fetch its record, a request and a commit.</summary>
+    /// <summary>
+    /// How many compared rows count as one fetched record. Comparing costs only a local lookup, while fetching costs a
+    /// request and a commit.
+    /// </summary>
     private const double RowsPerRecord = 16;
 
-    /// <summary>The burst, in seconds of records: a node that missed little is not delayed.</summary>
+    /// <summary>
+    /// The allowed burst, in seconds at the configured rate, so that a node that missed little is not delayed.
+    /// </summary>
     private const double Burst = 1;
 
     /// <summary>
-    /// From so many requests per second on, it rests for a quarter of the time that a step takes. Most of a step is
-    /// already spent waiting in the same queues as the clients, so on a busy machine both take longer.
+    /// The client requests per second at which pauses reach their maximum, a quarter of the time that a step of
+    /// catch-up took. Most of a step is already spent waiting in the same queues as the clients, so on a busy machine
+    /// both take longer.
     /// </summary>
     private const double BusyRate = 2000;
     private const double RestShare = 0.25;
 
     /// <summary>
-    /// The most milliseconds that a step counts for. A step that took longer has waited for something, and not worked.
+    /// The cap on a step's duration when its pause is computed, in milliseconds. A longer step was waiting rather than
+    /// working.
     /// </summary>
     private const int LongestStep = 250;
 
@@ -37,15 +46,18 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <summary>Bytes of the values that were fetched since the start of the process.</summary>
     public long FetchedBytes => Volatile.Read(ref _bytes);
 
-    /// <summary>The most records to fetch in one step: a tenth of a second's, if there is a rate.</summary>
+    /// <summary>
+    /// The most records to fetch in one step: a tenth of the configured rate, or unlimited without one.
+    /// </summary>
     public int StepRecords => recordsPerSecond is > 0 and var rate ? rate / 10 : int.MaxValue;
 
     /// <summary>Whether the operator has set a rate. Then pages are taken one at a time.</summary>
     public bool HasRate => recordsPerSecond > 0;
 
-    /// <summary>Called before a page is asked for.</summary>
+    /// <summary>Starts timing a step. Call it before requesting a page.</summary>
     public Step Begin() => new(time.GetTimestamp(), served());
 
+    /// <summary>Computes the pause after a step, from its duration and the client requests served meanwhile.</summary>
     /// <returns>Milliseconds to wait before the next page; 0: none.</returns>
     public int After(Step step)
     {
@@ -54,9 +66,9 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
         return (int)(RestShare * Math.Min(Math.Min(worked, LongestStep), (served() - step.Served) * 1000 / BusyRate));
     }
 
-    /// <summary>Counts what was done.</summary>
-    /// <param name="examined">Rows of which this node may have the record already.</param>
-    /// <param name="fetched">Records that it did not have.</param>
+    /// <summary>Charges examined and fetched records against the configured rate.</summary>
+    /// <param name="examined">The number of rows that were compared with this replica's.</param>
+    /// <param name="fetched">The number of records that were fetched.</param>
     /// <param name="bytes">The size of the values of the fetched records.</param>
     /// <param name="factor">How many times the usual rate is allowed now.</param>
     /// <returns>Milliseconds to wait before the next records; 0: none.</returns>

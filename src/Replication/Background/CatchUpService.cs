@@ -32,7 +32,10 @@ internal sealed class CatchUpService(
     /// <inheritdoc cref="SortedCopy.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;
 
-    /// <summary>Whether a seal would make it refuse entries that it has missed, and need a proposal for each.</summary>
+    /// <summary>
+    /// Whether this replica has yet to catch up with the old voters. A handover's seal would then make it refuse the
+    /// entries that it has missed, and each would need a proposal.
+    /// </summary>
     public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted);
 
     /// <summary>
@@ -58,7 +61,8 @@ internal sealed class CatchUpService(
         get
         {
             if (!IsFilling) return null;
-            var (records, left) = (replica.Store.Count, links.All.Where(link => link.IsVoting).Max(Remaining));
+            var records = replica.Store.Count;
+            var left = links.All.Where(link => link.IsVoting).Max(Remaining);
             return new(records, pace.FetchedBytes, left, _rate.SecondsFor(left, records));
         }
     }
@@ -79,7 +83,7 @@ internal sealed class CatchUpService(
         }
     }
 
-    /// <summary>Called once no more links are started.</summary>
+    /// <summary>Completes when all catch-up loops have ended. Call it only after the last link was started.</summary>
     public Task EndedAsync()
     {
         lock (_running) return Task.WhenAll(_running);
@@ -110,8 +114,9 @@ internal sealed class CatchUpService(
     }
 
     /// <summary>
-    /// The link keeps the status of a replaced disk until the new one answers a ping. A pull up to its last change
-    /// would skip changes that the new disk has yet to make (rule R141).
+    /// The peer's last status, or null unless it can be from the given disk. The link keeps the status of a replaced
+    /// disk until the new one answers a ping. A pull up to its last change would skip changes that the new disk has yet
+    /// to make (rule R141).
     /// </summary>
     private PeerStatus? StatusOf(PeerLink link, Guid disk) =>
         link.Status is { } status && voters.Seen.Of(link.Node) is { } shown
@@ -119,7 +124,10 @@ internal sealed class CatchUpService(
             ? status
             : null;
 
-    /// <summary>The old voters come first, and a slow one last among them; two new disks begin with different ones.</summary>
+    /// <summary>
+    /// Whether catch-up may pull from this peer now. A new disk is filled from one peer at a time: old voters first,
+    /// and slow ones last among them. The order depends on this node, so that two new disks begin with different peers.
+    /// </summary>
     private bool HasTurn(NodeId peer)
     {
         if (!IsFilling) return true;
@@ -139,8 +147,9 @@ internal sealed class CatchUpService(
     private bool IsJoining(NodeId peer) => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(peer);
 
     /// <summary>
-    /// The founders of a cluster have followed each other from their first changes. A voter with a full disk skips
-    /// values to get at the deletions, which it finds among the changes.
+    /// Whether catch-up from a peer begins with a copy in key order, which it does if either disk joined after the
+    /// cluster was formed. A voter with a full disk follows the changes instead, where it can skip values to reach the
+    /// deletions.
     /// </summary>
     private bool BeginsSorted(PeerLink peer) => peer.IsConnected
         && voters.Configuration is { } known
@@ -154,8 +163,8 @@ internal sealed class CatchUpService(
         peers.Where(node => node != cluster.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;
 
     /// <summary>
-    /// Records that the voter has and this disk has not. Changes of keys that it has are not counted: they are few, or
-    /// change again and again.
+    /// Estimates how many records of a peer this disk still lacks; null if unknown. Updates of keys that it has are not
+    /// counted: they are few, or keep recurring.
     /// </summary>
     private long? Remaining(PeerLink link)
     {

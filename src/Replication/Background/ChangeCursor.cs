@@ -20,6 +20,7 @@ internal sealed class ChangeCursor(IAcceptorStore store)
     /// <summary>The change number up to which all rows were handed out. Any thread.</summary>
     public long Position => Volatile.Read(ref _position);
 
+    /// <summary>Takes the next row whose change number is within the limit.</summary>
     /// <param name="limit">A change number that the store has reached.</param>
     /// <returns>False if no row is left up to the limit.</returns>
     public bool TryTake(long limit, out ChangedKey row)

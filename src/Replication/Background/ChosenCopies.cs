@@ -11,15 +11,22 @@ namespace OrleansKv.Replication.Background;
 /// <param name="source">The peer from which the entries are fetched.</param>
 internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterContext cluster)
 {
-    /// <summary>Asks the other peers about those values that the floor, a seal or a share promise may refuse.</summary>
+    /// <summary>
+    /// Asks the other peers for their ballots of the fetched values that are below this replica's promise for absent
+    /// keys, and so may be refused.
+    /// </summary>
     /// <param name="configuration">The configuration epoch in which the source has sent them.</param>
     /// <returns>The keys whose copies a majority holds under the same ballot (rule R20).</returns>
     public async Task<HashSet<Key>> ProveAsync(List<Request.Accept> copies, long configuration)
     {
         var quorum = cluster.Replicas.Quorum;
-        // A handover relies on it that a sealed replica stores nothing below its seal (rule R75).
+        // A handover assumes that a sealed replica stores nothing below its seal, so no copy may bypass a promise while
+        // the voters change (rule R75).
         if (quorum.IsJoint || quorum.ConfigurationEpoch != configuration) return [];
         var state = store.State;
+
+        // A vacant tombstone must not bypass a promise. It could then be erased while a higher term can still adopt an
+        // older value (rule R147).
         var low = copies.FindAll(copy =>
             !copy.Entry.IsVacant && copy.Ballot < Acceptor.Promised(state, row: null, copy.Key));
         if (low.Count == 0) return [];

@@ -22,12 +22,18 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     /// <summary>The last page had rows to erase.</summary>
     public bool IsErasing { get; private set; }
 
+    /// <summary>Erases the cleared rows among the next page of changes.</summary>
     /// <returns>True if there may be more.</returns>
     public async Task<bool> WalkAsync()
     {
-        var (epoch, rows) = (cluster.Terms.Epoch, store.Count);
+        var epoch = cluster.Terms.Epoch;
+        var rows = store.Count;
         IsErasing = false;
-        if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
+        if (epoch != _epoch)
+        {
+            _epoch = epoch;
+            _walked = 0;
+        }
         if (IsDone) return false;
         var page = store.Changes(_walked, Page);
         var erased = await Task.WhenAll(page.Select(changed => EraseAsync(changed.Key, epoch)));
@@ -38,7 +44,8 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
             _walked = page[^1].Change;
             return true;
         }
-        // Not earlier: a prepare stores the old entry again, under a newer change.
+        // The walk is done only at the very last change, because a prepare stores an old entry again under a newer
+        // change number.
         Volatile.Write(ref _done, epoch);
         return false;
     }

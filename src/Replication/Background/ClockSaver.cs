@@ -9,7 +9,10 @@ internal sealed class ClockSaver(ClusterContext cluster, IClockMemory memory)
     /// <summary>Milliseconds between two readings. After a reboot, retries count as up to that much older.</summary>
     private const int Pause = 2000;
 
-    /// <summary>The pause until the time is known, which is short because the node then begins to serve.</summary>
+    /// <summary>
+    /// Milliseconds between attempts until the store's time is known. It is short because the node begins to serve at
+    /// that point.
+    /// </summary>
     private const int FirstPause = 500;
 
     public async Task RunAsync(CancellationToken stop)

@@ -15,7 +15,8 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private const int Page = Limits.PageKeys;
 
     /// <summary>
-    /// A page also ends at this size: the tombstone of a getdel holds a value, which every voter reads.
+    /// The size in bytes at which a page ends early. The tombstone of a getdel holds a value, which every voter has to
+    /// read.
     /// </summary>
     private const int PageBytes = 8 * Limits.ValueBytes;
 
@@ -30,14 +31,16 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private readonly ChangeCursor _leftovers = new(store);
 
     /// <summary>
-    /// When the first cursor passed a row. If the second went by the row's age instead, all voters would erase the same
-    /// rows after an outage. For the same reason, each node waits a little longer than the one before it.
+    /// Tracks when the first cursor passed each row, which decides when the second cursor takes it. If that went by the
+    /// row's age, all voters would erase the same rows after an outage. For the same reason, each node waits a little
+    /// longer than the one before it.
     /// </summary>
     private readonly AgeTracker _passed =
         new(cluster.Clock, cluster.Timing.Grace + (cluster.Timing.Grace / 8 * (cluster.Self.Number - 1)));
 
     /// <summary>
-    /// Rows that could not be erased, and from when they are tried again. A page of them stops the cursors.
+    /// Rows that could not be erased, with the time of their next attempt. No new rows are taken while a full page of
+    /// them is waiting.
     /// </summary>
     private readonly Queue<(List<ChangedKey> Rows, Deadline Due)> _postponed = new();
 
@@ -46,7 +49,10 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     /// </summary>
     private long _awaited;
 
-    /// <summary>Whether this replica is catching up, which is faster while its floor does not rise.</summary>
+    /// <summary>
+    /// Whether this replica is catching up. Erasing pauses meanwhile, because it raises the ballot below which missed
+    /// entries are refused.
+    /// </summary>
     public Func<bool> IsCatchingUp { get; init; } = () => false;
 
     /// <summary>The changes that are older than the grace period and were not examined yet. Any thread.</summary>
@@ -69,7 +75,8 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     }
 
     /// <summary>
-    /// The cursors wait while a voter is away or catches up. It lacks tombstones, and a higher floor would refuse them.
+    /// Whether all voters are reachable and have caught up since the last outage. A voter that is behind lacks
+    /// tombstones, and erasing others would raise its ballot floor so that it refused them.
     /// </summary>
     private async Task<bool> AreVotersReadyAsync()
     {
@@ -96,6 +103,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
         return page;
     }
 
+    /// <summary>Rereads a row whose grace period has passed, to check that it may still be erased.</summary>
     /// <returns>
     /// The row, if it is still the bare promise or the vacant tombstone that has aged; otherwise null.
     /// </returns>

@@ -9,13 +9,16 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Deletes expired keys that are not read, through consensus (rule R25), ends the locks of transactions that stay
-/// (rule R100), and trims histories (rule R134). Every node knows the keys that are due next, from its commits and from
-/// an <see cref="ExpiryWalk"/>, and acts on each when <see cref="ExpiryTurns"/> says so.
+/// Deletes expired keys in the background, through consensus (rule R25), releases abandoned transaction locks (rule
+/// R100), and trims histories (rule R134). Every node knows the keys that are due next, from its commits and from an
+/// <see cref="ExpiryWalk"/>, and acts on each when <see cref="ExpiryTurns"/> says so.
 /// </summary>
 internal sealed class Expirer
 {
-    /// <summary>Keys in memory, about 200 bytes each. If more keys expire, the store is walked repeatedly.</summary>
+    /// <summary>
+    /// The default size of the expiry queue, in keys of about 200 bytes each. If more keys expire, the store is walked
+    /// repeatedly.
+    /// </summary>
     private const int MaxKeys = 50_000;
 
     /// <summary>The pause between two steps while keys are due soon; all pauses are in milliseconds.</summary>
@@ -31,11 +34,14 @@ internal sealed class Expirer
     private const int WalkPause = 5;
     private const int RetryAfter = 1000;
 
-    /// <summary>The pause between two looks at a segment of the retry log that a step has made overdue.</summary>
+    /// <summary>
+    /// The pause before rechecking a segment of the retry log that is overdue only because the clocks have jumped.
+    /// </summary>
     private const int SegmentPause = 10_000;
 
     /// <summary>
-    /// Keys that expire together share frames and commits. A change of a client waits for one such chunk at most.
+    /// The most keys that are handled in parallel. They share frames and commits, and a client's write waits behind at
+    /// most that many.
     /// </summary>
     private const int Parallel = 256;
 
@@ -55,8 +61,8 @@ internal sealed class Expirer
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
 
     /// <summary>
-    /// The locked keys, with the time from which each lock has stayed. Nearly all are released long before, and are
-    /// never queued or read. It is its own lock.
+    /// The locked keys, each with the time from which its lock counts as abandoned. Nearly all are released long
+    /// before, and are never queued or read. Lock the dictionary to access it.
     /// </summary>
     private readonly Dictionary<Key, long> _locked = [];
     private readonly LogThrottle _throttle;
@@ -68,7 +74,7 @@ internal sealed class Expirer
     private (long Version, long Since) _policies;
     private long _busyUntil;
 
-    /// <summary>The steps back of the store's time that the last walk has taken into account.</summary>
+    /// <summary>How many times the store's time had jumped backward when the walk was last restarted.</summary>
     private int _stepsBack;
 
     public Expirer(Replica replica, QuorumOperations store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
@@ -92,7 +98,8 @@ internal sealed class Expirer
     public Func<NodeSet> Yielding { get; init; } = () => default;
 
     /// <summary>
-    /// A moment ago more keys were due than are deleted at a time. Other nodes and watchers may still be at them.
+    /// Whether more keys were recently due than can be deleted in parallel. Other nodes and watchers may still be
+    /// processing them.
     /// </summary>
     public bool HasBacklog => _cluster.Clock.Now < Volatile.Read(ref _busyUntil);
 
@@ -105,7 +112,9 @@ internal sealed class Expirer
             + $"{held.Execution.Node}. It is released once a majority of the nodes is up and has room on its disks"
         : null;
 
-    /// <summary>The clock of this node alone expires nothing (rule R48).</summary>
+    /// <summary>
+    /// A time that a majority of the clocks has passed, so that one fast clock cannot expire keys early (rule R48).
+    /// </summary>
     private long Now => _cluster.StoreTime.Median.Earliest;
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -138,7 +147,10 @@ internal sealed class Expirer
         _replica.Committed -= Announce;
     }
 
-    /// <summary>On the thread of the writer. The same value may be announced more than once.</summary>
+    /// <summary>
+    /// Notes the expiries, locks and history trims of a commit, on the writer thread. The same value may be noted more
+    /// than once.
+    /// </summary>
     private void Announce(StoreBatch committed)
     {
         foreach (var (key, row) in committed.Rows)
@@ -170,7 +182,8 @@ internal sealed class Expirer
         var version = _cluster.Policies.Last.Version;
         if (version != _policies.Version || stepsBack != _stepsBack)
         {
-            // Other policies make other histories due. After a step back, locks and retries are queued for too late.
+            // New policies change which histories are due. After the time has jumped backward, the queued times of
+            // locks and retries are too late.
             _stepsBack = stepsBack;
             _policies = (version, now);
             _walk.Restart();
@@ -198,7 +211,7 @@ internal sealed class Expirer
         return Task.WhenAny(pause, Task.WhenAll([.. _begun, _cluster.Clock.PauseAsync(1, cancellation)]));
     }
 
-    /// <summary>Throws if one of the finished tasks has.</summary>
+    /// <summary>Removes the finished tasks, and throws the exception of one that has failed.</summary>
     private async Task RemoveFinishedAsync()
     {
         foreach (var (key, task) in _running)
@@ -228,6 +241,7 @@ internal sealed class Expirer
         if (at != 0) _expiries.Set(row.Key, at > now ? at : _turns.TurnOf(row.Key, at, now));
     }
 
+    /// <summary>Rereads a queued key, and checks that it is still due and that this node's turn has come.</summary>
     /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
     private Entry? DueEntry(Key key, long now)
     {
@@ -243,19 +257,23 @@ internal sealed class Expirer
         return null;
     }
 
-    /// <summary>When the entry's lock has stayed too long, or else <see cref="DueAt"/>; 0: never.</summary>
+    /// <summary>
+    /// When the entry needs attention: the time from which its lock counts as abandoned, or without a lock
+    /// <see cref="DueAt"/>. Zero means never.
+    /// </summary>
     private long NeedsActionAt(Key key, Entry? entry, long now) => entry switch
     {
         null => 0,
-        // A lock with a wrong time would be due only from now at each look, so a node's later turn would never come.
+        // A lock from the future gets a fixed time in the past. If it were due "now" at every check, a node that waits
+        // for its turn would never act.
         { Lock: { } held } when FutureTimes.IsAhead(held.ArrivedAt, now) => 1,
         { Lock: { } held } => Math.Min(held.ArrivedAt + _cluster.Timing.Suspicion, now),
         _ => DueAt(key, entry),
     };
 
     /// <summary>
-    /// When its value expires or its history must be trimmed; 0: never. What new policies make due is due from their
-    /// arrival, so that the nodes still take turns.
+    /// When the entry's value expires or its history must be trimmed; 0 for never. A trim is due no earlier than the
+    /// arrival of the current policies, so that the nodes still take turns.
     /// </summary>
     private long DueAt(Key key, Entry entry)
     {
@@ -271,7 +289,10 @@ internal sealed class Expirer
         return due.HasPast && !_cluster.StoreTime.IsDue(due) ? TrimAsync(key, due) : ExpireAsync(key, due);
     }
 
-    /// <summary>The delete is on the revision, so it is harmless if the key has changed meanwhile.</summary>
+    /// <summary>
+    /// Deletes an expired value. The delete is conditional on the revision, so it is harmless if the key has changed
+    /// meanwhile.
+    /// </summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
         _turns.NoteLateness(key, Now - overdue.ExpiresAt);
@@ -286,14 +307,19 @@ internal sealed class Expirer
         _turns.NoteLateness(key, Now - overdue.ExpiresAt);
     }
 
-    /// <summary>The key is looked at again, since the trim may have failed, or followed newer policies.</summary>
+    /// <summary>
+    /// Trims a key's history, and queues the key again, since the trim may have failed or followed newer policies.
+    /// </summary>
     private async Task TrimAsync(Key key, Entry held)
     {
         await _store.TrimAsync(key, held);
         Requeue(key, Now + RetryAfter);
     }
 
-    /// <summary>The key is looked at again in any case: this replica may not have stored the release.</summary>
+    /// <summary>
+    /// Tries to release an abandoned transaction lock. The key is always queued again, because this replica may not
+    /// have stored the release.
+    /// </summary>
     private async Task EndLockAsync(Key key, KeyLock held)
     {
         // A large transaction may need all its time, and nothing waits for this key.
@@ -305,6 +331,6 @@ internal sealed class Expirer
         Requeue(key, Now + RetryAfter);
     }
 
-    /// <summary>Through the queue, since several keys are handled in parallel.</summary>
+    /// <summary>Schedules another check of a key. Thread-safe, since several keys are handled in parallel.</summary>
     private void Requeue(Key key, long at) => _announced.Enqueue((key, at));
 }

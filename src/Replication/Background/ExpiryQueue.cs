@@ -4,12 +4,14 @@ namespace OrleansKv.Replication.Background;
 /// A bounded queue of the keys that expire next. Keys that expire after the horizon are dropped; a later walk
 /// over the store finds them. Not thread-safe.
 /// </summary>
-/// <param name="smallestBound">The keys that a trim keeps, unless the store is very large.</param>
+/// <param name="smallestBound">
+/// How many keys the queue keeps when it overflows. A very large store raises that number.
+/// </param>
 internal sealed class ExpiryQueue(int smallestBound)
 {
     /// <summary>
-    /// The bound grows by one key for so many rows. Each refill reads all rows, so with a fixed bound the cost of one
-    /// expiry would grow with the store.
+    /// The queue may keep one key for this many rows of the store. Each refill reads all rows, so with a fixed bound
+    /// the cost of one expiry would grow with the store.
     /// </summary>
     private const int RowsPerKey = 64;
 
@@ -60,6 +62,7 @@ internal sealed class ExpiryQueue(int smallestBound)
         return false;
     }
 
+    /// <summary>Postpones a queued key, unless its new due time is earlier.</summary>
     /// <returns>True when the key must be queued again, because it is due earlier than before.</returns>
     private bool Record(Key key, long known, long due)
     {

@@ -12,21 +12,24 @@ namespace OrleansKv.Replication.Background;
 /// <param name="yielding">The nodes that own no keys at present.</param>
 internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding)
 {
-    /// <summary>Milliseconds that a node leaves to each node before it.</summary>
+    /// <summary>Milliseconds that a node waits for each node ahead of it in a key's order.</summary>
     private const int TakeoverDelay = 1500;
 
     /// <summary>
-    /// The most milliseconds that a key's hash adds. A node that helps with a backlog then takes the keys in another
-    /// order than their owner, and rarely meets it at one.
+    /// The largest extra delay in milliseconds, which is derived from the key's hash. A node that helps with a backlog
+    /// then takes the keys in a different order than their owner, and rarely collides with it.
     /// </summary>
     private const int TakeoverJitter = 500;
 
-    /// <summary>Milliseconds after its expiry from which a key shows that this node does not keep up.</summary>
+    /// <summary>Milliseconds that a delete may lag behind its expiry before this node counts as overloaded.</summary>
     private const int MaxLateness = 1000;
 
     /// <summary>When this node was last late with a key for which it comes first, on the monotonic clock.</summary>
     private long _lateAt = long.MinValue / 2;
 
+    /// <summary>
+    /// Computes when this node may act on a due key, after the nodes ahead of it have had their turns.
+    /// </summary>
     /// <param name="dueAt">When the key is due, by the time of the store.</param>
     /// <param name="now">The time of the store.</param>
     /// <returns>The time from which this node acts.</returns>
@@ -43,7 +46,7 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     }
 
     /// <summary>
-    /// Called when this node begins or ends a delete, so many milliseconds after the expiry. Any thread.
+    /// Records how many milliseconds after its expiry the delete of a key began or ended. Thread-safe.
     /// </summary>
     public void NoteLateness(Key key, long lateness)
     {
@@ -58,7 +61,10 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
         return links.Count(link => link.IsReachable && PriorityOf(link, key, last).CompareTo(own) > 0);
     }
 
-    /// <summary>A replica that is full, new, slow or stalled comes last, because it lacks recent values.</summary>
+    /// <summary>
+    /// A node's priority for expiring a key; the highest acts first. A replica that is full, new, slow or stalled comes
+    /// last, because it lacks recent values.
+    /// </summary>
     private static (bool IsCurrent, ulong Weight) PriorityOf(IReplicaLink link, Key key, NodeSet last) =>
         (link.HasRoom && !last.Contains(link.Node), Rendezvous.Weight(key, link.Node));
 }

@@ -12,7 +12,9 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
 {
     private const int Page = 1000;
 
-    /// <summary>On a busy node the wait for the next step takes longer than reading one page.</summary>
+    /// <summary>
+    /// The pages that one step reads. On a busy node the wait for the next step takes longer than reading one page.
+    /// </summary>
     private const int PagesPerStep = 4;
 
     /// <summary>Milliseconds by which a walk should end before the queue's horizon is reached.</summary>
@@ -22,7 +24,8 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
     private const int FutilePause = 60_000;
 
     /// <summary>
-    /// Since the last walk began, the keys that this node has expired, less those that were outdated.
+    /// The keys that this node has expired since the last walk began, minus the overdue rows that turned out to be
+    /// stale.
     /// </summary>
     private int _yield;
     private bool _isRequested = true;

@@ -21,6 +21,7 @@ internal sealed class FillRate(TimeProvider time)
         }
     }
 
+    /// <summary>Estimates the seconds needed to copy the remaining records.</summary>
     /// <returns>Null until records have arrived for a second, and while none arrive.</returns>
     public double? SecondsFor(long? left, long records)
     {

@@ -6,13 +6,14 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Proves every key on a majority of the old and of the new voters, in one joint configuration (rules R74 and R75).
-/// Nothing of it is stored: another node, or another configuration, starts from the first key.
+/// Hands the keys over during a change of voters: makes sure that a majority of the old and of the new voters holds
+/// each key's chosen entry (rules R74 and R75). Progress is not stored, so another node or configuration starts again
+/// from the first key.
 /// </summary>
-/// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
+/// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
 internal sealed class Handover(ClusterContext cluster, ClusterConfiguration joint, Func<Key, Task<bool>> repair)
 {
-    /// <summary>Proposals at a time: each may carry 1 MiB.</summary>
+    /// <summary>The most repairs that run in parallel. Each may carry 1 MiB.</summary>
     private const int Parallel = 16;
 
     private readonly Quorum _quorum = joint.ToQuorum();
@@ -34,10 +35,12 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
 
     private string NoAnswer => $"no majority of both {joint.Current} and {joint.Target} has caught up and answered";
 
-    /// <summary>Proves the next page.</summary>
-    /// <returns>Why it has to be tried again; null if it is done.</returns>
+    /// <summary>Hands over the next page of keys.</summary>
+    /// <returns>Why the step must be retried; null if it succeeded.</returns>
     public async Task<string?> StepAsync()
     {
+        // The seal passes the old voters' promises on to the new voters, which could otherwise accept an unfinished
+        // write that a later one has superseded (rule R74).
         if ((_seal ??= await SurveyAsync()) is not { } seal)
             return $"no majority of {joint.Current} has counted its rows and answered";
         var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
@@ -54,6 +57,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var answers =
             await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
         if (answers is not [{ Of: var first }, ..]) return NoAnswer;
+
+        // Equal digests mean that both majorities hold the same ballots, which proves the whole range (rule R75).
         if (answers.All(answer => answer.Of == first)) Advance(first.Rows, first.Last);
         else if (!request.MayCoverAll) _disputed = first;
         return null;
@@ -68,6 +73,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var pages = await Majority.AskEachAsync(
             cluster, request, reply => reply as PeerReply.HandedOver, cluster.Clock.Deadline);
         if (pages is null) return NoAnswer;
+
+        // Stop at the end of the shortest page. Beyond it, a replica's unread keys would look absent (rule R75).
         var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
         var keys = HeldBy(pages, last);
         foreach (var chunk in keys.Where(key => !IsProven(key.Value, pages)).Chunk(Parallel))
@@ -80,12 +87,14 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     private void Advance(int keys, string? last)
     {
         Interlocked.Add(ref _proven, keys);
-        (_after, IsDone) = (last, last is null);
+        _after = last;
+        IsDone = last is null;
         if (last is not null && !KeySpan.IsBelow(last, _disputed?.Last)) _disputed = null;
     }
 
     /// <summary>
-    /// The seal, above all that a majority of the old voters has promised, and their highest revision.
+    /// Computes the seal, a ballot above every promise of a majority of the old voters, along with their highest
+    /// revision. Null if no majority answers.
     /// </summary>
     private async Task<Floor?> SurveyAsync()
     {
@@ -114,7 +123,9 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         return keys;
     }
 
-    /// <summary>A quorum with the same accepted ballot proves the entry chosen (rule R20).</summary>
+    /// <summary>
+    /// Whether a quorum holds the same accepted ballot for a key, which proves its entry chosen (rule R20).
+    /// </summary>
     private bool IsProven(Ballot[] held, IReadOnlyList<(NodeId From, PeerReply.HandedOver Answer)> pages)
     {
         foreach (var accepted in held)

@@ -3,13 +3,15 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>What one replica held for a key, and how much it had examined of the others before it was read.</summary>
+/// <summary>
+/// One replica's state of a key, with its catch-up position in each peer's changes just before the key was read.
+/// </summary>
 internal readonly record struct HeldCopy(
     NodeId Node, long Epoch, IReadOnlyDictionary<NodeId, long> Examined, StoredCopy Copy);
 
 /// <summary>
-/// Decides whether the replicas differ in one key (rules R53 and R54). It sees what they hold several times: a
-/// difference of the moment, such as an accept on its way or a replica that is catching up, is none.
+/// Decides whether the replicas differ in one key (rules R53 and R54). It compares several readings, so that a
+/// temporary difference, such as an accept in flight or a replica that is catching up, does not count.
 /// </summary>
 internal sealed class KeyComparison(Key key)
 {
@@ -20,24 +22,30 @@ internal sealed class KeyComparison(Key key)
 
     public Key Key => key;
 
-    /// <summary>Something that cannot happen between whole replicas was seen.</summary>
+    /// <summary>Whether a difference was seen that cannot occur between intact replicas.</summary>
     public bool IsDifferent { get; private set; }
 
     /// <summary>
-    /// The replicas that hold other than what a majority proves chosen; empty if no majority holds the same.
+    /// The replicas whose entry differs from the one that a majority proves chosen; empty if there is no such majority.
     /// </summary>
     public IReadOnlyList<NodeId> Disputed { get; private set; } = [];
 
+    /// <summary>Judges another reading of the key from all voters.</summary>
     /// <param name="held">What all voters hold, in the same order each time.</param>
     public ComparisonVerdict Add(HeldCopy[] held)
     {
         var epoch = held[0].Epoch;
-        if (_before is { } earlier && earlier[0].Epoch != epoch) (_before, _first) = (null, Ballot.None);
+        if (_before is { } earlier && earlier[0].Epoch != epoch)
+        {
+            _before = null;
+            _first = Ballot.None;
+        }
         if (held.Any(copy => copy.Epoch != epoch)) return ComparisonVerdict.Open; // a clear is on its way
         var verdict = Judge(held);
         _before = held;
         if (verdict != ComparisonVerdict.Different) return verdict;
-        (IsDifferent, Disputed) = (true, FindDisputed(held));
+        IsDifferent = true;
+        Disputed = FindDisputed(held);
         return verdict;
     }
 
@@ -50,15 +58,19 @@ internal sealed class KeyComparison(Key key)
         return ComparisonVerdict.Open;
     }
 
-    /// <summary>One ballot names one entry (rule R9).</summary>
+    /// <summary>
+    /// Whether replicas hold different entries under the same ballot. That proves damage, since a ballot is used for
+    /// only one entry (rule R9).
+    /// </summary>
     private static bool HasTwoEntriesForOneBallot(HeldCopy[] held) => held
         .Where(copy => !copy.Copy.Accepted.IsNone)
         .GroupBy(copy => copy.Copy.Accepted)
         .Any(same => same.Select(copy => copy.Copy.Hash).Distinct().Count() > 1);
 
     /// <summary>
-    /// A replica that has examined the change by which another one stored an entry holds that entry or a later one
-    /// (rules R31 and R32). Both must be unchanged since the last look, and nothing later be held by any replica.
+    /// Whether a replica lacks the newest entry although its catch-up has passed the change that stored it at a peer.
+    /// An intact replica would hold that entry or a later one (rules R31 and R32). Both rows must be unchanged since
+    /// the previous reading.
     /// </summary>
     private bool LacksWhatItExamined(HeldCopy[] held)
     {
@@ -74,8 +86,8 @@ internal sealed class KeyComparison(Key key)
     }
 
     /// <summary>
-    /// A majority that holds the same is right, unless it may only be late: a newer entry of another replica is wrong
-    /// only if all of the majority have examined it.
+    /// Finds the replicas that disagree with the majority. Finds none if the majority may only be behind: a newer entry
+    /// is wrong only if the catch-up of the whole majority has passed it.
     /// </summary>
     private static NodeId[] FindDisputed(HeldCopy[] held)
     {
@@ -93,7 +105,7 @@ internal sealed class KeyComparison(Key key)
 
 internal enum ComparisonVerdict
 {
-    /// <summary>More looks may decide.</summary>
+    /// <summary>Undecided: the key must be read again.</summary>
     Open,
 
     /// <summary>All replicas hold the same, or all have stored something newer than what they held at first.</summary>

@@ -13,7 +13,10 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voters voters, ILogger log)
 {
-    /// <summary>Milliseconds before a wait is logged: the nodes of a stopped upgrade start one after another.</summary>
+    /// <summary>
+    /// Milliseconds before a wait for other nodes is logged. When a stopped cluster is upgraded, its nodes start one
+    /// after another.
+    /// </summary>
     private const int QuietTime = 3000;
 
     /// <summary>Why the releases of the voters keep this node from serving; null if they do not.</summary>
@@ -72,7 +75,10 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         return voters.AwaitsUpgrade && (await SurveyAsync(quorum)).Permits(quorum) ? FeatureLevel.Oldest : 0;
     }
 
-    /// <returns>0 unless the node answers with its registered disk: it may come back with any release.</returns>
+    /// <returns>
+    /// The highest feature level that the node supports. Zero unless it answers with its registered disk, because it
+    /// may come back with any release.
+    /// </returns>
     private int LevelKnownTo(NodeId node)
     {
         if (node == cluster.Self) return voters.NoVoteReason is null ? FeatureLevel.Latest : 0;
@@ -85,7 +91,8 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         foreach (var link in links.All.Where(link => link.IsAnswering && voters.Releases.Previous.Contains(link.Node)))
             if (await link.AskDiskLevelAsync(quorum.ConfigurationEpoch) >= FeatureLevel.Oldest)
                 upgraded = upgraded.With(link.Node);
-        var (self, all) = (cluster.Self, quorum.Members);
+        var self = cluster.Self;
+        var all = quorum.Members;
         return new(
             upgraded | voters.Releases.Current.Where(node => LevelKnownTo(node) > 0),
             Absent: all.Where(node => node != self && links.Find(node) is not { Connection.HasGreeted: true }),

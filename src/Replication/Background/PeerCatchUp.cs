@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// entries through the ordinary accept rule (rules R31 to R33), or learns them if they are chosen (R147).
 /// </summary>
 /// <param name="status">The last status of that disk of the peer; null before its first pong.</param>
-/// <param name="repair">Proposes the identity for a key; returns false if that did not succeed.</param>
+/// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
 internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
     ClusterContext cluster, CatchUpPace pace)
@@ -20,12 +20,12 @@ internal sealed class PeerCatchUp(
     private const int Page = Limits.PageKeys;
 
     /// <summary>
-    /// The page of a replica that has missed little, and only checks that. Clients wait while a page is checked, and
-    /// what it has beyond the end of the pull is read for nothing.
+    /// The page size for a replica that has missed little. It is small because clients wait while a page is checked,
+    /// and changes beyond the end of the pull are read for nothing.
     /// </summary>
     internal const int ShortPage = Page / 4;
 
-    /// <summary>Changes from which a pull takes whole pages.</summary>
+    /// <summary>The lag, in changes, from which a pull uses full-size pages.</summary>
     private const int Backlog = 20 * Page;
 
     /// <summary>Entries fetched in parallel: bounds the memory here and the queue of the peer.</summary>
@@ -43,7 +43,10 @@ internal sealed class PeerCatchUp(
     private bool _hasPulled;
     private SortedCopy? _sorted;
 
-    /// <summary>Values between the progress and the position were refused: the disk here is full.</summary>
+    /// <summary>
+    /// Whether values were skipped because this disk is full. The stored progress then stays behind the position, so
+    /// that they are fetched later.
+    /// </summary>
     private volatile bool _isSkipping;
     private long _position;
 
@@ -55,17 +58,26 @@ internal sealed class PeerCatchUp(
     private double _speed = 1;
     private long _pullingSince = long.MaxValue;
 
-    /// <summary>The configuration epoch of the current pull: its records count in no other one (rule R45).</summary>
+    /// <summary>
+    /// The configuration epoch of the current pull. Its records must not be stored under any other (rule R45).
+    /// </summary>
     private long _configuration;
 
-    /// <summary>Copies that were asked for while the peer was followed, and those that were completed.</summary>
+    /// <summary>
+    /// The number of calls of <see cref="AskForCopy"/>. The next field counts those that are fulfilled.
+    /// </summary>
     private int _copiesAsked;
     private volatile int _copiesDone;
 
-    /// <summary>False while another peer is to be copied first. That one may have connected a moment later.</summary>
+    /// <summary>
+    /// Whether this peer may be pulled from now. It is checked between pages, since a peer that should be copied first
+    /// may connect later.
+    /// </summary>
     public Func<bool> HasTurn { get; init; } = () => true;
 
-    /// <summary>True while the peer only copies what others have.</summary>
+    /// <summary>
+    /// Whether catch-up from this peer is postponed, because its disk is new and is still copying from the others.
+    /// </summary>
     public Func<bool> IsPostponed { get; init; } = () => false;
 
     /// <summary>Whether a peer of which nothing was examined yet is first copied in key order (rule R117).</summary>
@@ -86,7 +98,8 @@ internal sealed class PeerCatchUp(
         : null;
 
     /// <summary>
-    /// All loops wake at the same tick. If they also pulled together, clients would wait for that once a second.
+    /// A delay in milliseconds that depends on the pair of nodes. All catch-up loops wake at the same tick, and if they
+    /// also pulled together, clients would stall once a second.
     /// </summary>
     private int Stagger => ((3 * cluster.Self.Number) + link.Node.Number) % 9 * cluster.Timing.CatchUp / 20;
 
@@ -97,7 +110,9 @@ internal sealed class PeerCatchUp(
     /// <summary>
     /// Pulls until canceled, with pauses. After an interruption it resumes at its last position.
     /// </summary>
-    /// <param name="isCurrent">Whether the disk still has its vote; otherwise it ends.</param>
+    /// <param name="isCurrent">
+    /// Whether both disks still vote and the link is open. The loop ends when it returns false.
+    /// </param>
     public async Task RunAsync(Func<bool> isCurrent, CancellationToken cancellation)
     {
         var until = 0L;
@@ -128,9 +143,10 @@ internal sealed class PeerCatchUp(
     }
 
     /// <summary>
-    /// Asks for a whole copy beside the usual pulls. These leave out keys that change again before they are examined.
+    /// Requests a pull up to the peer's very last change. The usual pulls stop earlier, and so leave out keys that have
+    /// changed again since.
     /// </summary>
-    /// <returns>What to call <see cref="HasCopied"/> with.</returns>
+    /// <returns>A ticket for <see cref="HasCopied"/>.</returns>
     public int AskForCopy()
     {
         var asked = Interlocked.Increment(ref _copiesAsked);
@@ -138,7 +154,9 @@ internal sealed class PeerCatchUp(
         return asked;
     }
 
-    /// <summary>Whether everything that the peer held when that copy was asked for has been examined.</summary>
+    /// <summary>
+    /// Whether everything that the peer held when <see cref="AskForCopy"/> returned this ticket has been examined.
+    /// </summary>
     public bool HasCopied(int asked) => _copiesDone >= asked;
 
     /// <summary>Copies everything that the peer holds when it returns its last page.</summary>
@@ -148,7 +166,8 @@ internal sealed class PeerCatchUp(
         TryAsync(epoch, () => CopyAsync(cancellation));
 
     /// <summary>
-    /// A full queue here is temporary: the next pull continues where this one ended.
+    /// Installs the peer's clear epoch, and runs a pull. Returns false on a failure, such as a full queue; the next
+    /// pull continues where this one ended.
     /// </summary>
     private async Task<bool> TryAsync(long epoch, Func<Task<bool>> pull)
     {
@@ -174,7 +193,10 @@ internal sealed class PeerCatchUp(
         epoch <= cluster.Terms.Epoch
         || await HandleAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
 
-    /// <param name="until">A change number of the peer, known before the pull.</param>
+    /// <summary>
+    /// Examines the peer's changes page by page, and fetches the entries that are newer than this replica's.
+    /// </summary>
+    /// <param name="until">The peer's change number at which to stop. It must have been read before the pull.</param>
     /// <returns>True if everything up to that change number has been examined.</returns>
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
     {
@@ -184,7 +206,8 @@ internal sealed class PeerCatchUp(
         _hasPulled = true;
         if (Progress == 0 && BeginsSorted() && !await CopySortedAsync(cancellation)) return false;
         // While one page is stored here, the peer reads the next one.
-        var (earlier, latest) = (Task.FromResult(true), Task.FromResult(true));
+        var earlier = Task.FromResult(true);
+        var latest = Task.FromResult(true);
         try
         {
             for (var since = Position; since < until;)
@@ -199,7 +222,8 @@ internal sealed class PeerCatchUp(
                     : page.Keys;
                 // Keys whose newest change is beyond are examined next time; all others up to it are done.
                 since = due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until;
-                (earlier, latest) = (latest, TakeAsync(due, since, latest, cancellation));
+                earlier = latest;
+                latest = TakeAsync(due, since, latest, cancellation);
                 if (since >= until) continue;
                 if (!HasTurn()) return false;
                 if (pace.HasRate && !await latest) return false;
@@ -221,7 +245,9 @@ internal sealed class PeerCatchUp(
         return true;
     }
 
-    /// <summary>Fails if the disk here is full, instead of skipping values.</summary>
+    /// <summary>
+    /// Fetches all newer entries among the changes. Returns false if this disk is full, instead of skipping values.
+    /// </summary>
     private async Task<bool> FetchWholeAsync(IReadOnlyCollection<ChangedKey> changes, CancellationToken cancellation)
     {
         _isSkipping = false;
@@ -232,14 +258,15 @@ internal sealed class PeerCatchUp(
     private async Task<bool> TakeAsync(
         IReadOnlyList<ChangedKey> due, long end, Task<bool> before, CancellationToken stop)
     {
+        // Advancing past a page that failed would skip its changes for good.
         if ((await Task.WhenAll(before, FetchAsync(due, stop))).Contains(false)) return false;
         await AdvanceAsync(end);
         return true;
     }
 
     /// <summary>
-    /// Whole pages, up to one that is not full: it reaches the end of what the peer holds, so no key was missed because
-    /// it changed meanwhile.
+    /// Pulls pages until one is not full. That page reaches the peer's last change, so no key is missed because it
+    /// changed meanwhile.
     /// </summary>
     /// <remarks>
     /// Each round copies what the peer stored during the one before, at twice its rate. So the copy ends even if
@@ -250,12 +277,16 @@ internal sealed class PeerCatchUp(
         while (true)
         {
             if (Progress >= _roundEnd && status() is { } known)
-                (_speed, _roundEnd) = (_roundEnd == 0 ? 1 : _speed * 2, known.LastChange);
+            {
+                _speed = _roundEnd == 0 ? 1 : _speed * 2;
+                _roundEnd = known.LastChange;
+            }
             var asked = await AskAsync(new PeerRequest.Changes(Progress, Page)).WaitAsync(cancellation);
             if (asked is not PeerReply.Changes page || !await FetchWholeAsync(page.Keys, cancellation)) return false;
             if (page.Keys.Count > 0) await AdvanceAsync(page.Keys[^1].Change);
             if (page.Keys.Count == Page) continue;
-            (_speed, _roundEnd) = (1, 0);
+            _speed = 1;
+            _roundEnd = 0;
             return true;
         }
     }
@@ -264,7 +295,7 @@ internal sealed class PeerCatchUp(
     /// <returns>False when one could not be fetched or stored.</returns>
     private async Task<bool> FetchAsync(IReadOnlyCollection<ChangedKey> changes, CancellationToken cancellation)
     {
-        // Terms of this node would otherwise stay below the floors of a peer that has used many more.
+        // Keep this node's ballots up with the peer's, or the peer's floor would reject this node's next prepares.
         if (changes.Count > 0) cluster.Terms.Observe(changes.Max(changed => changed.Accepted));
         await WaitAsync(pace.After(changes.Count, 0, 0, _speed), cancellation);
         var newer = changes.Where(IsNewer).Select(changed => changed.Key);
@@ -312,7 +343,10 @@ internal sealed class PeerCatchUp(
     private bool IsNewer(ChangedKey changed) =>
         !changed.Accepted.IsNone && !IsHeld(changed) && changed.Accepted > Held(changed.Key);
 
-    /// <summary>Most changes were delivered normally. That is known from memory, without reading the record.</summary>
+    /// <summary>
+    /// Whether this replica is known to hold a change, without a disk read. It usually does, since most accepts arrive
+    /// normally.
+    /// </summary>
     private bool IsHeld(ChangedKey changed) => replica.Store.IsKnownToHold(
         changed.Key, changed.Accepted, ClearEpochs.Of(changed.Key, cluster.Terms.Epoch));
 
@@ -331,10 +365,12 @@ internal sealed class PeerCatchUp(
         _progress = change;
     }
 
+    /// <summary>Fetches and stores one key's entry, and repairs the key if a promise refuses it.</summary>
     /// <returns>False when the peer or this replica did not answer: the page is pulled again.</returns>
     private async Task<bool> FetchAsync(Key key)
     {
-        for (var repairs = 0; ;)
+        var repairs = 0;
+        while (true)
         {
             var epoch = cluster.Terms.Epoch;
             var read = new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None);
@@ -361,13 +397,13 @@ internal sealed class PeerCatchUp(
         held.Entry is { } entry ? new(key, entry.Epoch, held.Accepted, entry) : null;
 
     /// <summary>
-    /// Stores a copy. A refusal by a higher promise means that a proposal was interrupted. Proposing the identity
-    /// settles the key (rule R32).
+    /// Stores an entry that was fetched from the peer. If a higher promise refuses it, the key needs a repair: a new
+    /// proposal of its current entry (rule R32).
     /// </summary>
     /// <param name="provenSince">
     /// See <see cref="ReplicaWork.ProvenSince"/>; null unless it is known to be chosen.
     /// </param>
-    /// <returns>Null if a repair is needed.</returns>
+    /// <returns>True if catch-up may move on, false if it must try again, and null if the key needs a repair.</returns>
     private async Task<bool?> TryStoreAsync(Request.Accept copy, int? provenSince)
     {
         Interlocked.Add(ref _fetchedBytes, copy.Entry.Bytes);

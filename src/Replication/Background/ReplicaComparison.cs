@@ -13,10 +13,12 @@ namespace OrleansKv.Replication.Background;
 internal sealed class ReplicaComparison(
     ClusterContext cluster, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair, long expected)
 {
-    /// <summary>More differences are no single rotten entries: a replica has lost a part of its disk.</summary>
+    /// <summary>
+    /// The most differing keys to repair. More than that mean that a replica has lost part of its disk.
+    /// </summary>
     internal const int MaxDifferent = 1000;
 
-    /// <summary>Keys whose replicas are looked at again: bounds the memory here.</summary>
+    /// <summary>The number of undecided keys at which the comparison stops to settle them. It bounds memory.</summary>
     private const int MaxOpen = 1000;
 
     /// <summary>Keys in one request.</summary>
@@ -25,7 +27,10 @@ internal sealed class ReplicaComparison(
     /// <summary>Differences that are reported with their keys.</summary>
     private const int MaxReported = 20;
 
-    /// <summary>Replicas may erase and receive keys while the end of a range is agreed on.</summary>
+    /// <summary>
+    /// The most attempts to get all replicas to end a range at the same key. They may erase and receive keys in
+    /// between.
+    /// </summary>
     private const int MaxAttempts = 5;
 
     private readonly List<KeyComparison> _open = [];
@@ -38,7 +43,9 @@ internal sealed class ReplicaComparison(
     /// <summary>How long a replica may be absent, in milliseconds; 10 s by default.</summary>
     private int MaxAbsence => 4 * cluster.Timing.Operation;
 
-    /// <summary>How long no open key may be settled, in milliseconds; 30 s by default.</summary>
+    /// <summary>
+    /// How long to keep comparing undecided keys without any progress, in milliseconds; 30 s by default.
+    /// </summary>
     private int SettleTimeout => 12 * cluster.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
@@ -53,9 +60,10 @@ internal sealed class ReplicaComparison(
         return new(began, null, progress, _keys, _different, _repaired, _found, null);
     }
 
+    /// <summary>Compares all keys, and repairs those for which a majority proves the right entry.</summary>
     /// <param name="start">The keys after this one are compared first, and then the rest; null: all in order.</param>
     /// <returns>Completes when all keys were compared, or when canceled.</returns>
-    /// <exception cref="IOException">It cannot continue; the message says why.</exception>
+    /// <exception cref="IOException">The comparison cannot continue; the message says why.</exception>
     public async Task RunAsync(string? start, CancellationToken cancellation)
     {
         await WalkAsync(after: start, last: null, cancellation);
@@ -83,7 +91,8 @@ internal sealed class ReplicaComparison(
         string? after, string? last, CancellationToken cancellation)
     {
         string? upTo = null;
-        for (var (attempt, bytes) = (1, 0L); ; attempt++)
+        var bytes = 0L;
+        for (var attempt = 1; ; attempt++)
         {
             var digests = await AskAllAsync<PeerReply.Digest>(new PeerRequest.Digest(after, upTo), cancellation);
             var ranges = digests.Select(digest => digest.Range with { End = digest.Range.End ?? upTo }).ToArray();
@@ -102,7 +111,10 @@ internal sealed class ReplicaComparison(
         }
     }
 
-    /// <summary>Compares a range entry by entry. What differs may only be of the moment.</summary>
+    /// <summary>
+    /// Compares a range entry by entry. Keys that differ are kept for another check, since the difference may be
+    /// temporary.
+    /// </summary>
     private async Task CompareAsync(string? after, string? end, CancellationToken cancellation)
     {
         var keys = new HashSet<Key>();
@@ -132,7 +144,9 @@ internal sealed class ReplicaComparison(
         }
     }
 
-    /// <summary>Looks at the open keys again, with pauses for catch-up, until all are settled.</summary>
+    /// <summary>
+    /// Compares the undecided keys again, with pauses for catch-up, until all are settled or progress stops.
+    /// </summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
         for (var end = cluster.Clock.Now + SettleTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
@@ -150,6 +164,7 @@ internal sealed class ReplicaComparison(
         _open.Clear();
     }
 
+    /// <summary>Reads the keys at all voters once, and reports and repairs proven differences.</summary>
     /// <returns>The keys that are not settled.</returns>
     private async Task<List<KeyComparison>> CompareOnceAsync(KeyComparison[] keys, CancellationToken cancellation)
     {
@@ -161,7 +176,8 @@ internal sealed class ReplicaComparison(
         var open = new List<KeyComparison>();
         for (var i = 0; i < keys.Length; i++)
         {
-            var (key, wasDifferent) = (keys[i], keys[i].IsDifferent);
+            var key = keys[i];
+            var wasDifferent = keys[i].IsDifferent;
             var held = cluster.Replicas.Links.Zip(answers, (link, answer) =>
                 new HeldCopy(link.Node, answer.Epoch, answer.Examined, answer.Held[i]));
             var verdict = key.Add([.. held]);

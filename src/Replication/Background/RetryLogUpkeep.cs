@@ -11,11 +11,17 @@ internal sealed class RetryLogUpkeep(ClusterContext cluster, Replica replica, IL
 {
     private readonly LogThrottle _warnings = new(cluster.Time);
 
-    /// <summary>They are read ahead of need, so that the next change does not wait for thousands of them.</summary>
+    /// <summary>
+    /// Whether the retry log has segments that this node has not read. They are read early, so that the next write does
+    /// not have to wait for them.
+    /// </summary>
     private bool LacksSegments => replica.TryReadRow(RetryLogPage.Key, out var row) && row?.Entry is { } head
         && RetryLogPage.Of(head.Value, head.Revision).Previous > cluster.RetryLog.Last.Version.Revision;
 
-    /// <summary>Called once a second: the sooner a clear is recorded, the fewer retries it leaves in doubt.</summary>
+    /// <summary>
+    /// Refreshes this node's copy of the retry log if needed, and drops expired retries. Called once a second: the
+    /// sooner a clear is recorded, the fewer retries it leaves in doubt.
+    /// </summary>
     public void Tick()
     {
         var copy = cluster.RetryLog;

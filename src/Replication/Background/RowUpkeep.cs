@@ -18,7 +18,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     /// <summary>Milliseconds between two pages for which every row is read from the disk.</summary>
     private const int ReadingPause = 50;
 
-    /// <summary>Milliseconds between two looks while a job has nothing to do.</summary>
+    /// <summary>Milliseconds between two checks while a job has nothing to do.</summary>
     private const int IdlePause = 1000;
 
     private readonly ClearedRowEraser _cleared = new(replica.Store, cluster);
@@ -46,6 +46,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
         return _cleared.IsErasing || replica.Store.Keys is not null ? ShortPause : ReadingPause;
     }
 
+    /// <summary>Runs one job in a loop until the node stops. It idles while the disk has no vote.</summary>
     /// <param name="step">Handles one page, and returns the pause before the next.</param>
     private async Task RepeatAsync(Func<Task<int>> step, CancellationToken cancellation)
     {

@@ -11,10 +11,13 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class RunFinder(Replica replica, ClusterContext cluster)
 {
-    /// <summary>In milliseconds: a listing passes the keys that were deleted within about this time.</summary>
+    /// <summary>
+    /// Milliseconds between searches while keys are being deleted. A listing still has to scan the keys that were
+    /// deleted within about this time.
+    /// </summary>
     private const int BusyPause = 20;
 
-    /// <summary>After so many turns without a hint an idle node sleeps for longer.</summary>
+    /// <summary>The number of searches without a newly deleted key after which the longer pause applies.</summary>
     private const int BusyRounds = 50;
     private const int IdlePause = 500;
 
@@ -40,7 +43,7 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
         }
     }
 
-    /// <returns>False if there was no hint.</returns>
+    /// <returns>False if there was no deleted key to search around, or no majority to ask.</returns>
     internal async Task<bool> RunOnceAsync(CancellationToken cancellation)
     {
         if (!cluster.Node.HasVote || !cluster.Replicas.ReachesMajority) return false;
@@ -53,7 +56,9 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
         return hints.Length > 0;
     }
 
-    /// <summary>Passes the runs that are known, up to the first key with a value.</summary>
+    /// <summary>
+    /// Records runs of deleted keys in one direction, up to the first key with a value. Known runs are skipped.
+    /// </summary>
     private async Task ExtendAsync(KeySelection keys, CancellationToken cancellation)
     {
         var runs = replica.Runs;
@@ -66,6 +71,9 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
             var span = keys.Span.UpTo(page.End, keys.Descending);
             var deleted = page.Keys.Where(row => !row.HasValue).Select(row => row.Key).ToList();
             if (deleted.Count < runs.ShortestRun && !runs.Touches(span)) return;
+
+            // Only chosen deletions may be skipped. Otherwise a listing could miss a value that a later read still
+            // returns (rule R64).
             var (absent, histories) = await _scan.ProveAbsentAsync(deleted);
             var unproven = page.Keys.Select(row => row.Key).Where(key => !absent.Contains(key));
             runs.EndProof(span, deleted, unproven, hasHistories: histories.Count > 0);

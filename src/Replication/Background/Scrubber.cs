@@ -15,10 +15,10 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
     /// <summary>The time from the beginning of one pass to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
-    /// <summary>After a start, so that the work of a start is over.</summary>
+    /// <summary>The delay before the first scrub, which keeps it clear of the work of starting.</summary>
     internal static readonly TimeSpan FirstPause = TimeSpan.FromMinutes(10);
 
-    /// <summary>After a pass that was not completed, and at least between two passes.</summary>
+    /// <summary>The delay after an incomplete scrub, and the minimum between any two.</summary>
     internal static readonly TimeSpan ShortPause = TimeSpan.FromHours(1);
 
     private volatile StoreScrub? _current;
@@ -77,7 +77,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
         return problem is null;
     }
 
-    /// <returns>Why it was not completed; null if it was.</returns>
+    /// <returns>Why the scrub was not completed; null if it was.</returns>
     private async Task<string?> ReadAsync(StoreScrub scrub, CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)

@@ -7,27 +7,33 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Prepares the share of this node whenever its share term is void (rules R56 and R58), so that the first write
-/// of a key costs one round trip. Until then, and while the voters are changed (R78), each key needs its own prepare.
+/// Runs one Paxos prepare for this node's share, which is all keys that hash to it, whenever it has no valid term for
+/// them (rules R56 and R58). The first write of a key then costs one round trip. Until then, and while the voters
+/// change (R78), each key needs its own prepare.
 /// </summary>
 internal sealed class SharePreparer(
     ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
 {
-    /// <summary>Catch-up intervals after which a peer has been caught up with, or is not waited for.</summary>
+    /// <summary>
+    /// How many catch-up intervals to wait for the copy from a peer before going on without that peer.
+    /// </summary>
     private const int MaxWait = 10;
 
-    /// <summary>Milliseconds between two looks at a copy, and the least between two checks of a doubted term.</summary>
+    /// <summary>
+    /// Milliseconds between checks of whether a copy is done, and the minimum between checks of a term that may be
+    /// outranked.
+    /// </summary>
     private const int ShortPause = 10;
 
     /// <summary>
-    /// Ends when the term is doubted. Erasing voids a term about once in each grace period, and until the next one is
-    /// ready, every key of the share costs a prepare.
+    /// The pause of the main loop, which ends early if a refused accept casts doubt on the term. Erasing invalidates a
+    /// term about once per grace period, and until the next one is ready, every key costs a prepare.
     /// </summary>
     private readonly WakeablePause _pause = new(cluster.Time);
 
     /// <summary>
-    /// The request of an attempt that has failed, unless it was rejected. It is sent again, because each new term ends
-    /// the terms that the keys of the share hold.
+    /// The prepare of the last attempt, if that failed without being rejected. It is reused, because each new ballot
+    /// would invalidate the terms that individual keys hold.
     /// </summary>
     private volatile Request.PrepareShare? _unfinished;
 
@@ -64,8 +70,8 @@ internal sealed class SharePreparer(
     private bool IsAwaited(PeerLink link) => link.IsVoting && !cluster.Replicas.Avoids(link);
 
     /// <summary>
-    /// A refused accept may be about its key alone. The request itself is refused only by a floor, a seal or a share
-    /// promise, and changes nothing where it is promised already.
+    /// Checks whether a replica has promised a higher ballot for the whole share, by repeating the prepare, which is
+    /// harmless. A refused accept does not show that, since it may concern only its own key.
     /// </summary>
     private async Task<bool> IsOutrankedAsync(ShareTerm share)
     {
@@ -76,21 +82,33 @@ internal sealed class SharePreparer(
         return false;
     }
 
-    /// <summary>This replica promises last: it would refuse the entries that it has yet to examine.</summary>
+    /// <summary>
+    /// Prepares a term for this node's keys at a majority; returns null on failure. This replica promises last, or it
+    /// would refuse the entries that it has yet to copy.
+    /// </summary>
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var (quorum, links) = (cluster.Replicas.Quorum, peers.All);
+        var quorum = cluster.Replicas.Quorum;
+        var links = peers.All;
+
+        // Which keys belong to this node depends on the voters, so no term is prepared while they change (rule R78).
         if (quorum.IsJoint) return null;
         var request = _unfinished = NextRequest(quorum.Members);
         var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
         var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
+
+        // The term lets proposers start from this replica's rows. Unless those include everything that a majority had
+        // accepted, a write could overwrite a chosen value without seeing it (rule R58).
         if (!quorum.IsMet(settled.With(cluster.Self))) return null;
         if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
         _unfinished = null;
         return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0) { Doubted = _pause.Wake };
     }
 
-    /// <summary>A key whose row has a higher promise than the term would need a prepare.</summary>
+    /// <summary>
+    /// Builds the next prepare, or reuses an unfinished one. A new ballot is above all known promises of this replica,
+    /// since a key with a higher promise would need its own prepare.
+    /// </summary>
     private Request.PrepareShare NextRequest(NodeSet voters)
     {
         var state = store.State;

@@ -6,18 +6,19 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Empties the slots whose last record has stayed: it holds values that may have been deleted since. A node empties its
-/// own first. Any voter empties those of a node that is down or was removed.
+/// Empties idle transaction slots, the system keys that record commits, because their last record holds values that may
+/// have been deleted since. A node empties its own first. Any voter empties those of a node that is down or was
+/// removed.
 /// </summary>
 internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
 {
-    /// <summary>Milliseconds between two looks at the slots.</summary>
+    /// <summary>Milliseconds between two checks of the slots.</summary>
     private const int Pause = 5000;
 
-    /// <summary>Looks after which the slot of another node is emptied.</summary>
+    /// <summary>For how many checks the slot of another node must stay unchanged before this node empties it.</summary>
     private const int ForeignLooks = 6;
 
-    /// <summary>How often each record has been seen, by its slot at its revision.</summary>
+    /// <summary>For each slot at its current revision, the number of checks that have seen it.</summary>
     private Dictionary<SlotExecution, int> _seen = [];
 
     public async Task RunAsync(CancellationToken cancellation)

@@ -7,9 +7,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Examines all rows of a peer in the order of their keys, in which both disks read and write them in sequence (rule
-/// R117). Ranges that this replica has already are passed by their digests. So the position need not be stored: after
-/// a restart the pass begins again, and soon reaches it.
+/// Copies a peer's rows in key order, so that both disks read and write sequentially (rule R117). Ranges with equal
+/// digests are skipped. The position therefore need not be stored: after a restart, the copy soon reaches it again.
 /// </summary>
 /// <remarks>
 /// Ingesting the peer's files would overwrite the promises and newer entries of a disk that already votes.
@@ -32,27 +31,32 @@ internal sealed class SortedCopy(
     /// <inheritdoc cref="PeerCatchUp.HasTurn"/>
     public Func<bool> HasTurn { get; init; } = () => true;
 
-    /// <summary>Rows of the peer so far.</summary>
+    /// <summary>The number of the peer's rows examined so far.</summary>
     public long Examined { get; private set; }
 
+    /// <summary>Runs or resumes the copy.</summary>
     /// <param name="configuration">The configuration epoch in which rows are fetched and stored (rule R45).</param>
     /// <returns>
-    /// The change of the peer up to which all were examined: 0 if its disk is read faster in the order of the changes.
-    /// Null if the pass was interrupted; the next call continues it.
+    /// The peer's change number up to which everything was examined; 0 if its disk is faster to read in the order of
+    /// changes. Null if the copy was interrupted; the next call continues it.
     /// </returns>
     public async Task<long?> RunAsync(long configuration, CancellationToken cancellation)
     {
         for (_configuration = configuration; !_isDone; cancellation.ThrowIfCancellationRequested())
         {
-            var (step, request) = (pace.Begin(), new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows)
+            var step = pace.Begin();
+            var request = new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows)
             {
                 MayCoverAll = _after is null && _triesOfAll-- > 0,
-            });
+            };
             var asking = AskAsync(request);
             var own = HandoverScan.Heads(replica.Store, request).Of;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Heads theirs) return null;
             if (request.MayCoverAll && theirs.Of != own) continue;
             if (_began is null && !theirs.IsSorted && !(theirs.Of == own && own.Last is null)) return 0;
+
+            // Keep the number from the first page. A later change may be to a key that the pass has already left
+            // behind, and must still be pulled (rule R117).
             _began ??= theirs.LastChange;
             await RestAsync(step, theirs.Of.Rows, [], cancellation);
             if (theirs.Of == own) Advance(own.Rows, own.Last);
@@ -79,7 +83,10 @@ internal sealed class SortedCopy(
         return true;
     }
 
-    /// <summary>It may leave a few rows that this replica has; the acceptor ignores those.</summary>
+    /// <summary>
+    /// Selects the rows of a peer's page that this replica lacks. The result may include a few that it has, which the
+    /// acceptor ignores.
+    /// </summary>
     private List<Request.Accept> Missing(IReadOnlyCollection<Request.Accept> theirs)
     {
         if (theirs.Count == 0) return [];
@@ -93,13 +100,18 @@ internal sealed class SortedCopy(
     private async Task<bool> StoreAsync(List<Request.Accept> rows, CancellationToken cancellation)
     {
         if (rows.Count == 0) return true;
-        // Terms of this node would otherwise stay below the floors of a peer that has used many more.
+        // Keep this node's ballots up with the peer's, or the peer's floor would reject this node's next prepares.
         cluster.Terms.Observe(rows.Max(row => row.Ballot));
         return await replica.AcceptAllAsync(rows, _configuration)
             || await fetch([.. rows.Select(row => new ChangedKey(0, row.Key, row.Ballot))], cancellation);
     }
 
-    private void Advance(int rows, string? last) => (Examined, _after, _isDone) = (Examined + rows, last, last is null);
+    private void Advance(int rows, string? last)
+    {
+        Examined += rows;
+        _after = last;
+        _isDone = last is null;
+    }
 
     private Task RestAsync(
         CatchUpPace.Step step, int examined, List<Request.Accept> fetched, CancellationToken cancellation)

@@ -14,7 +14,10 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLinks links, Replica replica)
 {
-    /// <summary>Each epoch has a key of its own: an old decision must not be taken for a new one.</summary>
+    /// <summary>
+    /// The system key that decides a configuration's successor. Each epoch has its own, so that an old decision is not
+    /// mistaken for a new one.
+    /// </summary>
     public static Key KeyOf(ClusterConfiguration current) =>
         Key.TryCreateAny($"{Key.SystemPrefix}membership/.next/{current.ConfigurationEpoch}", out var key, out _)
             ? key
@@ -25,15 +28,15 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
         replica.TryReadRow(KeyOf(current), out var row) && row?.Entry is { IsTombstone: false };
 
     /// <summary>
-    /// The voters that keep a replacement from ending which an older program has begun: any of them might still run
-    /// that program, and decide alone.
+    /// The disconnected voters that block a disk replacement begun by an older release. Any of them might still run
+    /// that release, and end the replacement on its own.
     /// </summary>
     public NodeSet Outdated(ClusterConfiguration current) => current.IsOfOlderProgram
         ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.IsConnected != true)
         : default;
 
     /// <summary>Proposes a successor, and adopts the one that is chosen.</summary>
-    /// <param name="next">Null: only completes what another node has proposed.</param>
+    /// <param name="next">The configuration to propose; null to only complete another node's proposal.</param>
     /// <returns>The successor; null if none is known to be chosen.</returns>
     public async Task<ClusterConfiguration?> DecideAsync(ClusterConfiguration current, ClusterConfiguration? next)
     {
@@ -42,6 +45,8 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
             ? Quorum.Of(next.Current, current.ConfigurationEpoch)
             : current.ToQuorum();
         using var proposer = new KeyProposer(KeyOf(current), FixedQuorum.OfOld(cluster, quorum));
+
+        // Only the first proposal may set the key, or one epoch could get two different successors (rule R72).
         var change = next is null ? null : Change.Set(cluster.Ids.Next(), Encode(next), Condition.Absent);
         var proposed = await proposer.ProposeAsync(change, cluster.Clock.RoundEnd);
         if (proposed.Entry?.Value is not { } value) return null;

@@ -87,7 +87,10 @@ internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations s
         await store.RepairAsync(key);
     }
 
-    /// <summary>Nothing is erased while the voters change: a cancel could bring back a disk that lacks it.</summary>
+    /// <summary>
+    /// Whether all voters are reachable and filled, and no change of voters is in progress. Canceling a change could
+    /// bring back a disk that has missed a tombstone.
+    /// </summary>
     private bool CanErase(Quorum quorum) =>
         !quorum.IsJoint && cluster.Replicas.LinksOf(quorum).All(link => link.IsReachable && !link.IsFilling);
 

@@ -11,7 +11,9 @@ namespace OrleansKv.Replication.Background;
 /// one node does this for all: that with the lowest name.
 /// </summary>
 /// <param name="rate">Bytes per second that each replica reads in the background; 0: only on demand.</param>
-/// <param name="isScrubbing">Whether this node reads its whole disk at present: then it does not begin.</param>
+/// <param name="isScrubbing">
+/// Whether this node is scrubbing its disk. No background comparison begins meanwhile.
+/// </param>
 /// <param name="stop">Canceled when the node stops.</param>
 internal sealed class Verifier(
     ClusterContext cluster, Replica replica, QuorumOperations store, long rate, Func<bool> isScrubbing, ILogger log,
@@ -20,10 +22,12 @@ internal sealed class Verifier(
     /// <summary>The time from the beginning of one comparison to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
-    /// <summary>After a start, so that the first scrub has begun before.</summary>
+    /// <summary>The delay before the first comparison, which lets the first scrub begin before it.</summary>
     internal static readonly TimeSpan FirstPause = TimeSpan.FromMinutes(20);
 
-    /// <summary>After a comparison that was not completed, and while the disk is scrubbed.</summary>
+    /// <summary>
+    /// The delay after a comparison that was incomplete or could not begin, and the minimum between any two.
+    /// </summary>
     internal static readonly TimeSpan ShortPause = TimeSpan.FromHours(1);
 
     private readonly Lock _gate = new();
@@ -39,7 +43,7 @@ internal sealed class Verifier(
     public string? Alarm { get; private set; }
 
     /// <summary>Begins a comparison. One that is in progress continues, at this rate if it was slower.</summary>
-    /// <returns>Why not; null if one is in progress now.</returns>
+    /// <returns>The reason for a refusal; null if a comparison is now in progress.</returns>
     public string? Begin(long bytesPerSecond)
     {
         if (!cluster.Node.HasVote) return $"{cluster.Self} has no vote: ask another node.";

@@ -35,7 +35,8 @@ internal sealed class VoterChangeDriver(
     {
         get
         {
-            var (known, filling) = (voters.Known, Filling);
+            var known = voters.Known;
+            var filling = Filling;
             var standing = voters.Standing is Standing.Voter && catchUp.IsFilling ? Standing.Filling : voters.Standing;
             var isJoint = known is { IsJoint: true };
             return new(
@@ -47,7 +48,10 @@ internal sealed class VoterChangeDriver(
     /// <summary>How long absent nodes are waited for, in milliseconds: 10 s by default, enough for a restart.</summary>
     private long Patience => 10L * cluster.Timing.Suspicion;
 
-    /// <summary>Until the handover, a new disk that has not said so yet is filling too.</summary>
+    /// <summary>
+    /// The nodes whose new disks are still being filled. That includes a reachable new disk that has not reported its
+    /// vote yet.
+    /// </summary>
     private NodeSet Filling
     {
         get
@@ -77,14 +81,18 @@ internal sealed class VoterChangeDriver(
         _hadMajorityAt = _wereReachedAt = cluster.Clock.Now;
     }
 
+    /// <summary>Takes the next step toward finishing or canceling a change of the voters.</summary>
     /// <returns>True if the next step is due now.</returns>
     private async Task<bool> StepAsync(ClusterConfiguration mine)
     {
-        // Its proposer has had one pause to finish.
-        (var isInterrupted, _wasProposed) = (_wasProposed, Succession.IsProposed(mine));
+        // A proposal for the next configuration that was already there at the previous step counts as interrupted, and
+        // this node completes it (rule R72).
+        var isInterrupted = _wasProposed;
+        _wasProposed = Succession.IsProposed(mine);
         if (isInterrupted) await Succession.DecideAsync(mine, null);
         if (!mine.IsJoint || !mine.Equals(voters.Voting)) return false;
-        var (quorum, voting) = (mine.ToQuorum(), cluster.Replicas.Where(link => link.IsVoting));
+        var quorum = mine.ToQuorum();
+        var voting = cluster.Replicas.Where(link => link.IsVoting);
         // Without a majority of the old voters, it may be this node that is cut off.
         if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _hadMajorityAt = cluster.Clock.Now;
         if ((mine.NewDisks - voting).IsEmpty) _wereReachedAt = cluster.Clock.Now;
@@ -107,7 +115,10 @@ internal sealed class VoterChangeDriver(
             : null;
     }
 
-    /// <summary>Several handovers would be safe, but each seal costs every busy key a prepare.</summary>
+    /// <summary>
+    /// Whether this node runs the handover, as the first of the given nodes by name, not counting peers that are giving
+    /// up their keys. Several handovers would be safe, but each seal costs every busy key a prepare.
+    /// </summary>
     private bool IsFirst(NodeSet able) =>
         able.Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
 
@@ -115,6 +126,9 @@ internal sealed class VoterChangeDriver(
     {
         if (catchUp.IsBehind) return false;
         var handover = _handover ??= new(cluster, mine, operations.Quorum.RepairAsync) { PageRows = PageRows };
+
+        // The change must not end before every key is handed over, or a majority of the new voters could lack an
+        // acknowledged write (rules R75 and R76).
         if (!handover.IsDone) return (_problem = await handover.StepAsync()) is null;
         if (!_isDrained) await Task.WhenAll((mine.Current - mine.Target).ToArray().Select(DrainAsync));
         _isDrained = true; // only once: while the decision fails, the old voters must serve

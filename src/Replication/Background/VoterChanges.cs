@@ -5,22 +5,27 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>Begins and cancels changes of the voters for an operator. The voters end them by themselves.</summary>
+/// <summary>
+/// Begins and cancels changes of the voters for an operator. <see cref="VoterChangeDriver"/> completes them.
+/// </summary>
 internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLinks links, Succession succession)
 {
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
-    /// <param name="change">Null: cancels the change that is in progress.</param>
-    /// <param name="patience">For how long it is tried again after a refusal that may pass.</param>
+    /// <summary>Begins or cancels a change of the voters, through a voter if this node has no vote.</summary>
+    /// <param name="change">The change to begin; null to cancel the one in progress.</param>
+    /// <param name="patience">How long to keep retrying after a temporary refusal.</param>
     public async Task<VoterChangeResult> RunAsync(VoterChange? change, TimeSpan patience, CancellationToken stop)
     {
-        var (since, before) = (cluster.Time.GetTimestamp(), voters.Known);
+        var since = cluster.Time.GetTimestamp();
+        var before = voters.Known;
         while (true)
         {
-            var result = voters.Voting is { } mine
-                ? await (change is null ? CancelAsync(mine) : BeginAsync(mine, change))
-                : await AskVoterAsync(change);
+            VoterChangeResult result;
+            if (voters.Voting is not { } mine) result = await AskVoterAsync(change);
+            else if (change is null) result = await CancelAsync(mine);
+            else result = await BeginAsync(mine, change);
             // A new configuration ends all streams, perhaps before the answer has arrived.
             if (result.Refusal is not null && HasReplaced(change, before) is { } replaced) return replaced;
             var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
@@ -52,7 +57,9 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null);
     }
 
-    /// <summary>A node that was started with an empty disk asks for its own replacement.</summary>
+    /// <summary>
+    /// Forwards the request to a voter. That lets a node with an empty disk ask for its own replacement.
+    /// </summary>
     private async Task<VoterChangeResult> AskVoterAsync(VoterChange? change)
     {
         var self = cluster.Self;
@@ -64,7 +71,10 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         return new(known.Target, false, $"{self} has no vote, and no voter answers.", MayPass: true);
     }
 
-    /// <summary>The hellos of open streams may be days old, and cluster files have changed since.</summary>
+    /// <summary>
+    /// Exchanges fresh hellos with the nodes that a change involves. Those of the open streams may be days old, and
+    /// cluster files may have changed since.
+    /// </summary>
     private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
     {
         var voting = cluster.Replicas.Where(link => link.IsVoting);
@@ -75,8 +85,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     }
 
     /// <summary>
-    /// Has each new disk store the current configuration (rule R73). Only one that has never had a row does so, and
-    /// afterwards it cannot go back to fill itself in a change that was canceled.
+    /// Asks each new disk to store the current configuration, which only an empty disk does (rule R73). Afterward it
+    /// cannot adopt the older configuration of a canceled change, and fill itself there.
     /// </summary>
     /// <returns>Why the change cannot begin; null if it can.</returns>
     private async Task<string?> InviteAsync(ClusterConfiguration mine, ClusterConfiguration next)
@@ -87,6 +97,9 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
                 links.Find(disk.Node) is { } link ? await link.Connection.GreetAsync(invited: disk.DiskId) : null;
             if (answer is null)
                 return $"{disk.Node} does not accept being added: check that it is up, and runs this version.";
+
+            // Only the stored configuration proves that this disk accepted the invitation, and so was empty. Old rows
+            // could bring back keys whose tombstones have been erased (rule R73).
             if (answer.DiskId != disk.DiskId || answer.IsLost || !mine.Equals(answer.Configuration))
                 return $"{disk.Node} is not ready to be added: it must reach a majority of {mine.Current}, and have an"
                     + " empty data folder of its own.";
@@ -94,7 +107,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         return null;
     }
 
-    /// <returns>Why it is not the successor, as far as this node knows; null if it is.</returns>
+    /// <returns>Null if the proposed configuration was chosen; otherwise a message for the operator.</returns>
     private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next)
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)

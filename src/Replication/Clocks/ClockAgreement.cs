@@ -19,13 +19,19 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// <summary>Since when the known clocks disagree while another one is unknown; null if they do not.</summary>
     private long? _disputedSince;
 
-    /// <summary>A recent reading of the latest time, by which nearly all stored times pass without a new one.</summary>
+    /// <summary>
+    /// A cached upper bound of the store's time. Stored times that are not ahead of it, which is nearly all, need no
+    /// new clock reading.
+    /// </summary>
     private long _recent;
 
-    /// <summary>Milliseconds after which no dispatch or retry relies on an earlier reading of the time.</summary>
+    /// <summary>
+    /// Milliseconds for which the clocks must have been steady before a stored time in the future is lowered. By then,
+    /// no forwarded change or retry relies on it.
+    /// </summary>
     public long HealingWait => Math.Max(timing.Grace, RetryNote.Window);
 
-    /// <summary>Called for every pong, and once a second.</summary>
+    /// <summary>Checks the clocks for jumps and disagreement. Called for every pong, and once a second.</summary>
     public void Observe()
     {
         steps.Observe();
@@ -39,15 +45,19 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     }
 
     /// <summary>
-    /// Notes a time that a change is about to be recorded with. If it lies ahead, its sender may have seen a step that
-    /// this node has not, and relies on finding that time again (rule R68).
+    /// Notes the timestamp with which a change is about to be recorded. One in the future postpones all corrections:
+    /// its sender may have seen a clock jump that this node has not, and relies on finding that timestamp again (rule
+    /// R68).
     /// </summary>
     public void NoteStamp(long stamp, long now)
     {
         if (FutureTimes.IsAhead(stamp, now)) Volatile.Write(ref _aheadAt, time.Uptime);
     }
 
-    /// <summary>Whether this reading rests on clocks that disagree, and another one may soon settle it.</summary>
+    /// <summary>
+    /// Whether a change should wait for a voter's clock that is not measured yet, because the known clocks have just
+    /// begun to disagree.
+    /// </summary>
     public bool AwaitsAnotherClock(ClockReading median) =>
         IsDisputed(median) && time.Uptime - NoteDispute(median) < MeetingTime;
 
@@ -65,7 +75,9 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     private bool IsDisputed(ClockReading median) => median.Latest - median.Earliest > ClockCheck.Tolerance
         && time.Voters.Any(voter => voter.Clock is { IsKnown: false });
 
-    /// <returns>When the dispute began; null if there is none.</returns>
+    /// <returns>
+    /// When the known clocks began to disagree while another is unknown; null if that is not the case.
+    /// </returns>
     private long? NoteDispute(ClockReading median)
     {
         lock (_gate) return _disputedSince = IsDisputed(median) ? _disputedSince ?? time.Uptime : null;

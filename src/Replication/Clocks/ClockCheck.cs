@@ -29,8 +29,8 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
     }
 
     /// <summary>
-    /// Called every second. One line when the clock of this node starts to be off, and one when it is right again. If
-    /// too many are off to tell which, every node says so.
+    /// Logs when this node's clock starts to be off, and when it is right again. If too many clocks differ to tell
+    /// which is wrong, every node logs it. Called every second.
     /// </summary>
     public void Report()
     {
@@ -47,7 +47,10 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
     public void ReportStep(long milliseconds) =>
         Log.TimeStepped(log, self, Seconds(milliseconds), milliseconds > 0 ? "forward" : "back");
 
-    /// <summary>After a start, or after the clock of this node was set, until the next pings.</summary>
+    /// <summary>
+    /// Whether a reachable voter's clock is unknown, as it is until the next ping after this node starts or its clock
+    /// is set.
+    /// </summary>
     private bool IsMeasuring => time.Voters.Any(voter => voter.IsReachable && voter.Clock is { IsKnown: false });
 
     private Finding? Find()
@@ -103,6 +106,6 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
 
     private readonly record struct Offset(NodeId Node, ClockReading Clock, long Lead);
 
-    /// <param name="IsAlarm">Expiry may be wrong.</param>
+    /// <param name="IsAlarm">Whether no majority agrees on the time, so that keys may expire early or late.</param>
     private sealed record Finding(string Text, NodeId[] Nodes, bool IsAlarm);
 }

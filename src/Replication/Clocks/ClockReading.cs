@@ -15,7 +15,7 @@ public readonly record struct ClockReading(long Earliest, long Latest)
     /// <summary>Whether there is an upper bound; without one, no time to live can be counted from it.</summary>
     public bool IsKnown => Latest != long.MaxValue;
 
-    /// <summary>The middle between the bounds; the own time if nothing is known.</summary>
+    /// <summary>The midpoint of the bounds, or the given local time if the clock is unknown.</summary>
     public long MidpointOr(long own) => IsKnown ? Earliest + ((Latest - Earliest) / 2) : own;
 
     /// <summary>

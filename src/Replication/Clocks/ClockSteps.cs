@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Clocks;
 internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
 {
     /// <summary>
-    /// Clocks drift apart by at most one millisecond in so many. That is no step, however long it lasts.
+    /// The allowed clock drift, as one millisecond in this many. Drift within that rate never counts as a step.
     /// </summary>
     private const double DriftPeriod = 5000;
 
@@ -24,7 +24,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     private long _lastSize;
     private volatile int _stepsBack;
 
-    /// <summary>The last reading of the process before this one; null if there is none.</summary>
+    /// <summary>The reading that this node saved before it restarted; null if there is none.</summary>
     private SavedReading? _saved;
 
     /// <summary>When this process first knew the time of the store.</summary>
@@ -33,7 +33,10 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     /// <summary>Raised with the size of each step in milliseconds, which is negative for a step back.</summary>
     public event Action<long>? Stepped;
 
-    /// <summary>Counts the steps back, after which any time that was computed from the present is too late.</summary>
+    /// <summary>
+    /// How many times the store's time has jumped backward. Due times that were computed before such a jump are too
+    /// late.
+    /// </summary>
     public int StepsBack => _stepsBack;
 
     /// <summary>The last step that this process saw; null if there was none.</summary>
@@ -70,8 +73,9 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     }
 
     /// <summary>
-    /// The earliest time of the store, less whatever a step forward may have added to it while this node was down, if
-    /// that was within so many milliseconds (rule R149).
+    /// A lower bound of the store's time that leaves out this node's last downtime, during which the clocks may have
+    /// jumped forward unseen (rule R149). The downtime counts if the monotonic clock confirms it, or it ended more than
+    /// the given milliseconds ago.
     /// </summary>
     public long EarliestWithoutDowntime(long milliseconds)
     {
@@ -88,14 +92,19 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
         return Math.Min(earliest, saved.Time + watched);
     }
 
-    /// <summary>Whether a step was seen within so many milliseconds, up to and including this call.</summary>
+    /// <summary>
+    /// Checks the time now, and returns whether it has jumped within the given number of milliseconds.
+    /// </summary>
     public bool HasSteppedWithin(long milliseconds)
     {
         Observe();
         lock (_gate) return Monotonic - _steppedAt <= milliseconds;
     }
 
-    /// <summary>Reads the time. Called for every pong, so that a step is seen even if it is soon undone.</summary>
+    /// <summary>
+    /// Checks whether the store's time has jumped. Called for every pong, so that a jump is seen even if it is soon
+    /// undone.
+    /// </summary>
     public void Observe()
     {
         long step;

@@ -6,12 +6,12 @@ internal interface IClockMemory
     /// <returns>Null if none was saved, or it cannot be read.</returns>
     SavedReading? Load();
 
-    /// <summary>Never fails: the node also works with an older reading, or with none.</summary>
+    /// <summary>Saves a reading. Never fails: the node also works with an older reading, or with none.</summary>
     Task SaveAsync(SavedReading reading);
 }
 
 /// <summary>What a process last knew of the store's time. All numbers are milliseconds.</summary>
-/// <param name="Time">The earliest time of the store.</param>
+/// <param name="Time">The lower bound of the store's time.</param>
 /// <param name="Uptime">The monotonic clock of the machine at that time. It runs on until the machine reboots.</param>
 /// <param name="SinceStep">How long before that the time had last stepped; null: no step was seen.</param>
 internal sealed record SavedReading(long Time, long Uptime, long? SinceStep);

@@ -6,20 +6,23 @@ namespace OrleansKv.Replication.Clocks;
 /// </summary>
 public sealed class PauseDetector(TimeProvider time)
 {
-    /// <summary>After a longer pause, changes are refused. It is longer than a busy machine delays a tick.</summary>
+    /// <summary>
+    /// The longest pause of the process after which changes are still accepted. It exceeds any delay of a tick on a
+    /// merely busy machine.
+    /// </summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(5);
 
-    /// <summary>Two ticks that are further apart had a pause between them.</summary>
+    /// <summary>The longest normal gap between two ticks. A longer one counts as a pause.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(1.2);
 
-    /// <summary>The time after a pause by which the sockets have been read.</summary>
+    /// <summary>How long the process needs after a pause to read the requests that waited in its sockets.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(2);
 
     private long _ticked;
     private long _resumed;
     private volatile Pause? _last;
 
-    /// <summary>Whether it has just resumed.</summary>
+    /// <summary>Whether the process has just resumed from a long pause.</summary>
     public bool HasResumed => IsLate || (Volatile.Read(ref _resumed) is not 0 and var at
         && time.GetElapsedTime(at) < Aftermath);
 
@@ -36,7 +39,9 @@ public sealed class PauseDetector(TimeProvider time)
 
     private bool IsLate => Volatile.Read(ref _ticked) is not 0 and var at && time.GetElapsedTime(at) > Longest;
 
-    /// <summary>Called once a second.</summary>
+    /// <summary>
+    /// Records that the process is running, and detects a pause since the last call. Called once a second.
+    /// </summary>
     internal void Tick()
     {
         var now = time.GetTimestamp();

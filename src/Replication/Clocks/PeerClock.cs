@@ -5,23 +5,25 @@ namespace OrleansKv.Replication.Clocks;
 /// time of day changes nothing that is known of the others (rule R46).
 /// </summary>
 /// <remarks>
-/// A ping was sent at s, and its answer with the time t arrived at r: the clock is between t - r and t - s ahead of the
-/// monotonic one. Two measurements hold together, unless the clock of the peer has jumped: then the last one does.
+/// If a ping is sent at s, and its answer with the time t arrives at r, the peer's clock is between t - r and t - s
+/// ahead of the monotonic one. Successive intervals are intersected. If they do not overlap, the peer's clock has
+/// jumped, and the newest is used.
 /// </remarks>
 internal sealed class PeerClock(TimeProvider time)
 {
     /// <summary>
-    /// The most milliseconds by which the two clocks of this machine may move apart. Beyond that, one was set or stood
-    /// still, as in a machine that slept: what was measured before is void until the next ping.
+    /// The most milliseconds by which this machine's wall clock and monotonic clock may move apart. Beyond that, one
+    /// was set or stood still, as in a machine that slept: what was measured before is void until the next ping.
     /// </summary>
     private const long MaxShift = 250;
 
     private readonly long _started = time.GetTimestamp();
     private volatile Measurement? _last;
 
-    /// <summary>Called when a ping is sent.</summary>
+    /// <summary>Reads the local clocks when a ping is sent, for <see cref="Measure"/>.</summary>
     public Sent Start() => new(Steady, OwnLead);
 
+    /// <summary>Updates the bounds of the peer's clock from the answer to a ping.</summary>
     /// <param name="unixTime">What the clock of the peer showed between the ping and now.</param>
     public void Measure(Sent ping, long unixTime)
     {
@@ -34,7 +36,7 @@ internal sealed class PeerClock(TimeProvider time)
     }
 
     /// <param name="isAnswering">
-    /// The peer will soon be measured again. If it will not, the last measurement is better than none.
+    /// Whether the peer will soon be measured again. If not, a doubtful measurement is better than none.
     /// </param>
     public ClockReading Read(bool isAnswering)
     {
@@ -50,7 +52,7 @@ internal sealed class PeerClock(TimeProvider time)
     private static bool HasShifted(long before, long now) => Math.Abs(now - before) > MaxShift;
 
     /// <param name="Steady">The monotonic clock when the ping was sent.</param>
-    /// <param name="OwnLead">By how much this node's time of day was ahead of it.</param>
+    /// <param name="OwnLead">How far this node's wall clock was ahead of the monotonic clock.</param>
     public readonly record struct Sent(long Steady, long OwnLead);
 
     /// <summary>The clock of the peer is at least and at most this far ahead of the monotonic one.</summary>

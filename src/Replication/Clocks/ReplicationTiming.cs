@@ -38,6 +38,6 @@ public sealed record ReplicationTiming(
     internal const int MaxPing = 10_000;
 
     /// <summary>Pause between pings while no request is sent; at most <see cref="MaxPing"/>.</summary>
-    /// <remarks>Tests set it: they suspect late, and yet need the status of a peer soon.</remarks>
+    /// <remarks>Tests set it because they use a long suspicion time, but still need a peer's status soon.</remarks>
     internal int IdlePing { get => field > 0 ? field : Math.Max(Ping, Math.Min(Suspicion / 2, MaxPing)); init; }
 }

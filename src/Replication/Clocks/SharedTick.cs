@@ -6,18 +6,25 @@ namespace OrleansKv.Replication.Clocks;
 /// </summary>
 public static class SharedTick
 {
-    /// <summary>In milliseconds; a tick of the loops is one of these, too.</summary>
+    /// <summary>
+    /// Milliseconds between two short ticks. Every tick of the background loops falls on one of them.
+    /// </summary>
     public const int Short = 100;
 
     /// <summary>Milliseconds between two shared ticks. Shorter pauses are not aligned.</summary>
     private const int Interval = 500;
 
-    /// <summary>A timer may fire a few milliseconds early; that must not cost a second wake-up.</summary>
+    /// <summary>
+    /// Milliseconds by which a timer may fire early without causing a second wake-up for the same tick.
+    /// </summary>
     internal const int Slack = 20;
 
-    /// <summary>In milliseconds: timers count whole ones, and may fire one early.</summary>
+    /// <summary>A margin in milliseconds, because timers count whole milliseconds and may fire one early.</summary>
     private const int Rounding = 2;
 
+    /// <summary>
+    /// Shortens a pause so that it ends at a shared tick. Pauses below the tick interval are unchanged.
+    /// </summary>
     /// <returns>A pause that ends at the last tick before the end of the requested one.</returns>
     public static TimeSpan Align(int milliseconds, TimeProvider time)
     {
@@ -32,6 +39,7 @@ public static class SharedTick
         await Task.Delay(Align(milliseconds, time), time, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
+    /// <summary>Lengthens a pause so that it ends together with other timers.</summary>
     /// <returns>A pause that ends at the first short tick after the end of the requested one.</returns>
     public static TimeSpan After(TimeSpan pause, TimeProvider time)
     {

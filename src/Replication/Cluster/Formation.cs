@@ -20,14 +20,18 @@ public abstract record FormationStep
     public sealed record Adopt(ClusterConfiguration Configuration) : FormationStep;
 
     /// <summary>This disk is not the one that the configuration has for this node: it has no vote (R36).</summary>
-    /// <param name="In">Only a later configuration of its cluster may give the disk a vote.</param>
+    /// <param name="In">
+    /// The configuration that denies the vote. Only a later one of the same cluster can grant it.
+    /// </param>
     public sealed record NoVote(string Reason, ClusterConfiguration In) : FormationStep;
 
-    /// <summary>This disk was a voter, and the configuration has none of its name: store that, for good.</summary>
+    /// <summary>
+    /// This node was removed from the voters: store the configuration, and never vote with this disk again.
+    /// </summary>
     public sealed record Leave(ClusterConfiguration Configuration) : FormationStep;
 
     /// <summary>The node does not belong to this cluster and must stop.</summary>
-    /// <param name="MayPass">Its next start may succeed.</param>
+    /// <param name="MayPass">Whether the problem may be temporary, so that the next start could succeed.</param>
     public sealed record Refuse(string Reason, bool MayPass = false) : FormationStep;
 }
 
@@ -47,7 +51,10 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     private string _configured = configured;
     private bool _hasMetCluster;
 
-    /// <summary>The backup on this disk. It is a part of the cluster id, so all voters need the same (R86).</summary>
+    /// <summary>
+    /// The backup that this disk was loaded from, if any. It goes into the cluster id, so only disks with the same
+    /// backup form a cluster (rule R86).
+    /// </summary>
     public StoreOrigin? Origin { get; init; }
 
     /// <inheritdoc cref="ReplicaOptions.Advice"/>
@@ -58,9 +65,11 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     /// </summary>
     public Guid Forming => Candidate()?.ClusterId ?? Guid.Empty;
 
+    /// <summary>Decides what this node must do about a peer's hello.</summary>
     /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
     /// <param name="iServe">
-    /// This node has reached a majority since it started: then it is the other node that must stop.
+    /// Whether this node has reached a majority since it started. If so, and the two are in different clusters, the
+    /// peer must stop instead of this node.
     /// </param>
     public FormationStep On(Hello theirs, ClusterConfiguration? mine, bool iServe)
     {
@@ -72,12 +81,17 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         if (mine is not null) return Compare(theirs, other, mine, iServe || !isListed);
         if (!isListed) return new FormationStep.Nothing();
         _hasMetCluster = true;
+
+        // A disk that was loaded from a backup may join only the cluster that it helped form. In any other, its rows
+        // would bring deleted keys back (rule R86).
         return Origin is null || RestoredDisks.IsFounder(other, self, diskId)
             ? Join(other, mine: null)
             : RestoredDisks.Refusal(theirs.Node);
     }
 
-    /// <summary>The cluster file now has these names.</summary>
+    /// <summary>
+    /// Sets the node names from the cluster file. If they have changed, the empty disks met so far are forgotten.
+    /// </summary>
     public void List(string names)
     {
         if (names != _configured) _empty.Clear();
@@ -96,11 +110,17 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     public FormationStep OnStored(ClusterConfiguration mine) =>
         mine.HasMember(self, diskId) ? new FormationStep.Nothing() : WithoutVote(mine);
 
-    /// <summary>What follows from a configuration of this cluster that was chosen.</summary>
+    /// <summary>
+    /// Decides what to do about a chosen configuration of this cluster. It is ignored unless it is newer than the
+    /// stored one.
+    /// </summary>
     public FormationStep OnChosen(ClusterConfiguration other, ClusterConfiguration mine) =>
         other.ConfigurationEpoch <= mine.ConfigurationEpoch ? new FormationStep.Nothing() : Join(other, mine);
 
-    /// <summary>Nodes that wait to be added need not have the same list.</summary>
+    /// <summary>
+    /// Handles a hello while neither disk belongs to a cluster. Different lists of nodes are an error, unless a cluster
+    /// exists and this node is waiting to be added.
+    /// </summary>
     private FormationStep OnEmpty(Hello theirs, bool isListed)
     {
         if (theirs.Configured != _configured)
@@ -117,6 +137,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
 
     private FormationStep Join(ClusterConfiguration other, ClusterConfiguration? mine)
     {
+        // The disk id must match, not only the name: another disk lacks the promises of this voter (rule R36).
         if (other.HasMember(self, diskId)) return new FormationStep.Adopt(other);
         return other.Find(self) is null && mine?.HasMember(self, diskId) == true
             ? new FormationStep.Leave(other)

@@ -1,9 +1,12 @@
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>How this node stands in its cluster at present.</summary>
+/// <summary>This node's current role in its cluster.</summary>
 public interface INodeState
 {
-    /// <summary>False while this disk must not propose: its boot numbers may have been used before (R36).</summary>
+    /// <summary>
+    /// Whether this node's disk may vote and propose. A disk without a vote could repeat ballots that were used before
+    /// (rule R36).
+    /// </summary>
     bool HasVote { get; }
 
     /// <summary>Whether the cluster has no voter of this node's name: it was removed, or has not been added.</summary>
@@ -15,6 +18,6 @@ public interface INodeState
     /// </summary>
     bool IsSwitching { get; }
 
-    /// <summary>Whether it neither votes nor serves until other nodes are upgraded (rule R146).</summary>
+    /// <summary>Whether this node neither votes nor serves until other nodes are upgraded (rule R146).</summary>
     bool AwaitsUpgrade => false;
 }

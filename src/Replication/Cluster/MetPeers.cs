@@ -3,7 +3,9 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>The last hello of each peer, and whether its disk counts (rules R36 to R38).</summary>
+/// <summary>
+/// The last hello of each peer, and whether the peer's disk can be trusted to vote (rules R36 to R38).
+/// </summary>
 /// <remarks>Not thread-safe: <see cref="Voters"/> calls it under its lock.</remarks>
 internal sealed class MetPeers(SeenDisks seen)
 {
@@ -13,10 +15,13 @@ internal sealed class MetPeers(SeenDisks seen)
 
     public void Add(Hello hello) => _hellos[hello.Node] = hello;
 
-    /// <summary>Why the disk of the sender has gone backward; null if nothing says so.</summary>
+    /// <summary>Describes the evidence that the sender's disk has lost synced data; null if there is none.</summary>
     public string? Contradiction(Hello hello) => seen.Contradiction(hello.Node, hello.DiskId, hello.Starts);
 
-    /// <summary>The peer's last hello if its disk is whole as far as is known, and its start is on disk here.</summary>
+    /// <summary>
+    /// The peer's last hello, if its disk is not marked as lost and this node has recorded its current start; otherwise
+    /// null.
+    /// </summary>
     public Hello? Counted(NodeId peer) =>
         _hellos.GetValueOrDefault(peer) is { IsLost: false } hello && seen.IsKnown(peer, hello.DiskId, hello.Starts)
             ? hello

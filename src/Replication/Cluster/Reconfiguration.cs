@@ -3,18 +3,20 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>What a voter has just found out about the other nodes.</summary>
+/// <summary>What a voter has found out about the other nodes before it plans a change of the voters.</summary>
 /// <param name="Listed">The nodes of its cluster file.</param>
 /// <param name="Voting">The voters that it reaches, itself among them.</param>
 /// <param name="Met">The hellos with which new disks and voters have answered.</param>
 internal sealed record Survey(NodeId Self, NodeSet Listed, NodeSet Voting, IReadOnlyDictionary<NodeId, Hello> Met);
 
 /// <summary>
-/// Whether a change of the voters can begin now, and the configuration that follows. It refuses what could not finish.
-/// It has no I/O and no state; only rule R73, which <see cref="Background.VoterChanges"/> checks, is needed for safety.
+/// Checks whether a change of the voters can begin now, and computes the next configuration, without I/O or state. It
+/// refuses changes that could not finish. Safety needs only that new disks are empty, which
+/// <see cref="Background.VoterChanges"/> checks (rule R73).
 /// </summary>
 internal static class Reconfiguration
 {
+    /// <summary>Checks a requested change of the voters against the state of the nodes.</summary>
     /// <returns>The configuration to propose; if there is none, the result is final.</returns>
     public static (VoterChangeResult Result, ClusterConfiguration? Next) Plan(
         ClusterConfiguration mine, VoterChange change, Survey survey)
@@ -35,8 +37,9 @@ internal static class Reconfiguration
     }
 
     /// <summary>
-    /// Two voters both hold everything that is chosen, and both have promised every term. So one of them can replace
-    /// the disk of the other alone, although it is no majority.
+    /// The configuration from which a change starts: the current one, or only this node if it replaces the disk of the
+    /// other of two voters. That is safe without a majority, because each of two voters holds every chosen entry and
+    /// has promised every term.
     /// </summary>
     private static ClusterConfiguration Survivor(ClusterConfiguration mine, VoterChange change, NodeId self) =>
         mine.Voters.Length == 2 && change.AppliedTo(mine.Current) == mine.Current && !change.Replace.IsEmpty
@@ -80,6 +83,7 @@ internal static class Reconfiguration
             : null;
     }
 
+    /// <summary>Why a node's disk cannot be added, and whether that may be temporary.</summary>
     /// <returns>Null if the node runs with a disk that may be added.</returns>
     private static (string Problem, bool MayPass)? ProblemOfDisk(ClusterConfiguration mine, NodeId node, Survey survey)
     {
@@ -100,7 +104,8 @@ internal static class Reconfiguration
 
     private static string? ProblemOfNodes(ClusterConfiguration next, Survey survey)
     {
-        var (quorum, up) = (next.ToQuorum(), survey.Voting | next.NewDisks);
+        var quorum = next.ToQuorum();
+        var up = survey.Voting | next.NewDisks;
         if (!quorum.Old.HasMajority(survey.Voting))
             return $"{survey.Self} does not reach {quorum.Old.Counted - survey.Voting}: a change needs a majority of"
                 + $" the voters {next.Current}.";

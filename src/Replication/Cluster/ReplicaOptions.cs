@@ -2,7 +2,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>What a replica knows of the options of its node.</summary>
+/// <summary>The options of a node that concern its replica.</summary>
 /// <param name="Nodes">The nodes of the cluster file at the start, with their addresses for clients and peers.</param>
 public sealed record ReplicaOptions(
     NodeId Node, IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes, ReplicationTiming Timing)
@@ -17,21 +17,23 @@ public sealed record ReplicaOptions(
     public long VerifyBytes { get; init; }
 
     /// <summary>
-    /// Records per second that catch-up fetches; 0: no bound; null: as many as clients leave room for.
+    /// Records per second that catch-up fetches; 0 for no limit, or null to adapt to the load from clients.
     /// </summary>
     public int? CatchUpRecords { get; init; }
 
-    /// <summary>Idle keys whose next write needs no prepare.</summary>
+    /// <summary>
+    /// The most idle keys whose Paxos terms are remembered, so that their next write needs no prepare.
+    /// </summary>
     public int ParkedTerms { get; init; } = Limits.ParkedTerms;
 
     /// <summary>Memory for the keys that are in use: their grains, proposers and values.</summary>
     public long ActiveKeyBytes { get; init; } = Limits.IdleProposerBytes;
 
-    /// <summary>Null: the commands of kv.</summary>
+    /// <summary>The instructions in messages about a missing vote; null to suggest <c>kv</c> commands.</summary>
     public VoteAdvice? Advice { get; init; }
 }
 
 /// <summary>What an operator has to do for a node without a vote.</summary>
-/// <param name="Add">If it has not been added.</param>
-/// <param name="Replace">If it has a new disk.</param>
+/// <param name="Add">How to add a node to the cluster.</param>
+/// <param name="Replace">How to give a node's new disk its vote.</param>
 public sealed record VoteAdvice(string Add, string Replace);

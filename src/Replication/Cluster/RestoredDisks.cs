@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>What rule R86 adds to the formation of a cluster, for disks that were loaded from a backup.</summary>
+/// <summary>The additional rules for forming a cluster from disks that were loaded from a backup (rule R86).</summary>
 public static class RestoredDisks
 {
     /// <summary>
@@ -19,7 +19,10 @@ public static class RestoredDisks
         + " To restore the backup instead, start all nodes with empty folders",
         MayPass: true);
 
-    /// <summary>The other founders have the same rows under the same change numbers: catch-up skips them.</summary>
+    /// <summary>
+    /// The initial catch-up positions of a disk that was loaded from a backup. The other founding voters have the same
+    /// rows under the same change numbers, so catch-up skips those.
+    /// </summary>
     internal static IEnumerable<PeerProgress> Progress(IAcceptorStore store, ClusterConfiguration first) =>
         store is { Origin: { } origin, Configuration: null }
             ? first.Voters.Where(voter => voter.Joined == 1 && voter.Node != store.Identity.Node)

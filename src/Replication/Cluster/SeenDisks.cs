@@ -25,13 +25,13 @@ internal sealed class SeenDisks
         replica.Committing += AddTo;
     }
 
-    /// <summary>Some number is higher than what is on disk.</summary>
+    /// <summary>Whether a peer's change number has risen since it was last stored.</summary>
     public bool IsDirty => _entries.Any(entry => entry.IsDirty);
 
     /// <summary>What is known of the peer's disk; null if it was never met.</summary>
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
 
-    /// <summary>The peer's disk has this newest start, and that is on disk here.</summary>
+    /// <summary>Whether this node has recorded the given disk and its newest start for the peer.</summary>
     public bool IsKnown(NodeId peer, Guid disk, StartHistory starts) =>
         Find(peer) is { IsStored: true } entry && entry.Value.Disk == disk
         && entry.Value.Boot == starts.Boot && entry.Value.Start == starts.Current.Id;
@@ -43,8 +43,8 @@ internal sealed class SeenDisks
     public string? Contradiction(NodeId peer, Guid disk, StartHistory starts) =>
         Of(peer) is { } seen && seen.Disk == disk ? starts.Contradicts(seen) : null;
 
-    /// <summary>Whose frame it is. Notes its change number.</summary>
-    /// <returns>Null: of no start that is known here, so nothing in the frame counts.</returns>
+    /// <summary>Identifies the sender of a frame by its stamp, and notes the sender's change number.</summary>
+    /// <returns>The sender; null if its start is not recorded here, in which case the frame must be ignored.</returns>
     public NodeId? Saw(FrameStamp stamp)
     {
         foreach (var entry in _entries)
@@ -57,9 +57,11 @@ internal sealed class SeenDisks
     }
 
     /// <summary>Remembers the newest start of a peer, unless it contradicts what is known.</summary>
-    /// <param name="isDurable">False: this node has no vote and leaves its folder as it is.</param>
+    /// <param name="isDurable">
+    /// Whether to store the start. A node without a vote keeps it in memory, and leaves its folder untouched.
+    /// </param>
     /// <returns>Completes when the start is on disk.</returns>
-    /// <exception cref="IOException">The store takes nothing at present.</exception>
+    /// <exception cref="IOException">The replica's queue is full, or the replica has stopped.</exception>
     public async Task AdmitAsync(NodeId peer, Guid disk, StartHistory starts, bool isDurable)
     {
         if (IsKnown(peer, disk, starts)) return;
@@ -80,6 +82,7 @@ internal sealed class SeenDisks
         {
             lock (_gate)
             {
+                // Recording the start of a disk that went backward would destroy the evidence against it (rule R37).
                 if (Contradiction(peer, disk, starts) is not null) return null;
                 var known = _entries.FirstOrDefault(entry => entry.Node == peer);
                 var isSame = known is not null && known.Value.Disk == disk;
@@ -92,7 +95,7 @@ internal sealed class SeenDisks
         }
     }
 
-    /// <summary>Adds the numbers that have risen to a commit.</summary>
+    /// <summary>Adds to a commit the peers' change numbers that have risen since they were last stored.</summary>
     public void AddTo(StoreBatch batch)
     {
         foreach (var entry in _entries)
@@ -100,7 +103,9 @@ internal sealed class SeenDisks
                 batch.Peers.Add(entry.MarkStored());
     }
 
-    /// <summary>Adds all that is known, which a node without a vote has kept in memory only.</summary>
+    /// <summary>
+    /// Adds the records of all peers to a commit. A node without a vote has kept them only in memory.
+    /// </summary>
     public void AddAllTo(StoreBatch batch)
     {
         foreach (var entry in _entries)
@@ -130,7 +135,7 @@ internal sealed class SeenDisks
 
         public PeerStart Value => start with { Seen = Volatile.Read(ref _seen) };
 
-        /// <summary>The start itself is on disk.</summary>
+        /// <summary>Whether the peer's start is recorded, even if its latest change number is not.</summary>
         public bool IsStored
         {
             get => _isStored;
@@ -145,7 +150,10 @@ internal sealed class SeenDisks
                 seen = Interlocked.CompareExchange(ref _seen, change, seen);
         }
 
-        /// <summary>For a commit that is about to be made: if it fails, the process ends.</summary>
+        /// <summary>
+        /// Returns the record for the next commit, and already marks it as stored. That is safe because a failed commit
+        /// ends the process.
+        /// </summary>
         public PeerStart MarkStored()
         {
             var value = Value;

@@ -3,10 +3,10 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// After a start, gives the other nodes a chance to say that this disk is an old one, or no voter any more (rule R41).
-/// Not thread-safe, except for <see cref="IsOver"/>.
+/// Delays voting after a start, until the peers have had a chance to report that this disk is an outdated copy or is no
+/// longer a voter (rule R41). Not thread-safe, except for <see cref="IsOver"/>.
 /// </summary>
-/// <param name="wait">For the nodes that have not answered when a majority has.</param>
+/// <param name="wait">How long to wait for the remaining nodes once a majority has answered.</param>
 internal sealed class VoteCheck(NodeId self, Guid disk, TimeSpan wait, TimeProvider time)
 {
     private readonly Dictionary<NodeId, Guid> _answered = new() { [self] = disk };
@@ -18,11 +18,13 @@ internal sealed class VoteCheck(NodeId self, Guid disk, TimeSpan wait, TimeProvi
     /// <summary>A peer with this disk has answered a hello of this process.</summary>
     public void Answered(NodeId peer, Guid peerDisk) => _answered[peer] = peerDisk;
 
+    /// <summary>Ends the check if all nodes have answered, or starts the final wait if a majority has.</summary>
     /// <param name="listed">The nodes of the cluster file: they may have become voters meanwhile.</param>
     public void Update(ClusterConfiguration configuration, NodeSet listed)
     {
         if (_isOver) return;
-        var (quorum, answered) = (configuration.ToQuorum(), NodeSet.Of(_answered.Keys));
+        var quorum = configuration.ToQuorum();
+        var answered = NodeSet.Of(_answered.Keys);
         // Another disk under the name of a voter knows nothing of this one. New voters are not needed: if they are
         // gone, the old ones must be able to cancel the change.
         var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));

@@ -14,7 +14,7 @@ public sealed record VoterStatus(
     Standing Standing, long ConfigurationEpoch, NodeSet Current, NodeSet Next, NodeSet Filling, double? Progress,
     string? Problem);
 
-/// <summary>What a node is to its cluster.</summary>
+/// <summary>A node's role in its cluster.</summary>
 public enum Standing
 {
     /// <summary>The node knows of no cluster yet.</summary>
@@ -24,12 +24,14 @@ public enum Standing
     /// <summary>A voter whose disk is new, and has not caught up yet.</summary>
     Filling,
 
-    /// <summary>It is empty, and the cluster has no voter of its name.</summary>
+    /// <summary>The node's disk is empty, and the cluster has no voter of its name.</summary>
     NotAdded,
 
-    /// <summary>It was a voter. Its folder must be emptied before it is added again.</summary>
+    /// <summary>The node was removed from the voters. Its folder must be emptied before it is added again.</summary>
     Removed,
 
-    /// <summary>The cluster has a voter of its name, but this disk is another one, or has lost something.</summary>
+    /// <summary>
+    /// The cluster has a voter of this node's name, but the disk is not the registered one, or has lost data.
+    /// </summary>
     NoVote,
 }

@@ -8,7 +8,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// The configuration as this node knows it, and its own vote. <see cref="MetPeers"/> judges the disks of its peers.
+/// Tracks the cluster's voter configuration, and whether this node's disk has a vote. <see cref="MetPeers"/> judges the
+/// disks of its peers.
 /// </summary>
 internal sealed class Voters : ILocalIdentity, INodeState
 {
@@ -25,10 +26,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private volatile IReadOnlyDictionary<NodeId, (string Http, string Peer)> _nodes;
     private volatile ClusterConfiguration? _configuration;
 
-    /// <summary>Why this disk never votes again.</summary>
+    /// <summary>Why this disk has permanently lost its vote; null if it has not.</summary>
     private volatile string? _loss;
 
-    /// <summary>Why the configuration of the cluster gives this disk no vote: a later one may.</summary>
+    /// <summary>
+    /// Why the cluster's configuration gives this disk no vote, or null. A later configuration may give it one.
+    /// </summary>
     private volatile string? _notNamed;
     private ClusterConfiguration? _notNamedIn;
     private volatile ClusterConfiguration? _known;
@@ -44,8 +47,14 @@ internal sealed class Voters : ILocalIdentity, INodeState
         ReplicaOptions options, Replica replica, ILogger log, Action<Exception> fatal, TimeProvider time,
         string? noVote = null)
     {
-        (_options, _replica, _log, _fatal, _time) = (options, replica, log, fatal, time);
-        (Seen, _refused, _nodes) = (new(replica), new(time), options.Nodes);
+        _options = options;
+        _replica = replica;
+        _log = log;
+        _fatal = fatal;
+        _time = time;
+        Seen = new(replica);
+        _refused = new(time);
+        _nodes = options.Nodes;
         _met = new(Seen);
         _level = replica.Store.Level;
         _releases = new(Current: NodeSet.Of(options.Node), default, default);
@@ -62,14 +71,15 @@ internal sealed class Voters : ILocalIdentity, INodeState
         CheckAnswered();
     }
 
-    /// <summary>This node has stored another configuration.</summary>
+    /// <summary>Raised after this node has stored a new voter configuration.</summary>
     public event Action? Switched;
 
     /// <summary>This disk has lost its vote. Raised under a lock.</summary>
     public event Action? VoteLost;
 
     /// <summary>
-    /// Not before the other voters had a chance to say that this disk is an old one (rule R41).
+    /// Whether this disk may vote. After a start it may not, until the peers have had a chance to report that it is an
+    /// outdated copy (rule R41).
     /// </summary>
     public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver && !AwaitsUpgrade;
 
@@ -80,13 +90,19 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <inheritdoc cref="PeerReleases.LetOlderDecide"/>
     public bool HasThreeReleases => !_releases.Older.IsEmpty && _releases.LetOlderDecide(Quorum);
 
-    /// <summary>Whether the peers have had their say (rule R41), and the disk is a voter's or can become one.</summary>
+    /// <summary>
+    /// Whether this disk is a voter's or can become one, and the peers have had a chance to report that it is outdated
+    /// (rule R41).
+    /// </summary>
     public bool MayVote => _check.IsOver && _loss is null && (_notNamed is null || _replica.Store.Count == 0);
 
     /// <summary>What this node remembers of the disks of its peers.</summary>
     public SeenDisks Seen { get; }
 
-    /// <summary>The stamp of frames that are sent now.</summary>
+    /// <summary>
+    /// The stamp for outgoing frames: this start's id and the last synced change number. Empty if the disk is denied a
+    /// vote.
+    /// </summary>
     public FrameStamp Stamp => NoVoteReason is null
         ? new(_replica.Store.Identity.Starts.Current.Id, _replica.Store.LastChange)
         : default;
@@ -99,7 +115,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public bool IsSwitching => Volatile.Read(ref _switchedAt) is not 0 and var at && !IsOutside
         && _time.GetElapsedTime(at).TotalMilliseconds < _options.Timing.Round;
 
-    /// <summary>Without regard to whether the disk is still filling.</summary>
+    /// <summary>
+    /// This node's role in the cluster. A voter whose disk is still being filled is reported as a plain voter.
+    /// </summary>
     public Standing Standing =>
         IsOutside ? (_replica.Store.Loss is null && Mine is null ? Standing.NotAdded : Standing.Removed)
         : NoVoteReason is not null ? Standing.NoVote
@@ -107,7 +125,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         : Standing.Voter;
 
     /// <summary>
-    /// The boot number of this start in ballots. Only voters propose, so it is not used before this disk is one.
+    /// The boot number that this process puts into its ballots, to make them unique across restarts and disks. Only
+    /// voters propose, so it is not used before this disk is one.
     /// </summary>
     public long BallotBoot => (Mine ?? new(_options.Node, Guid.Empty)).BallotBoot(_replica.Store.Identity.Boot);
 
@@ -169,7 +188,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public void Serve() => _isServing = true;
 
     /// <summary>Stores a higher feature level, and then uses it.</summary>
-    /// <exception cref="IOException">The store takes nothing at present.</exception>
+    /// <exception cref="IOException">The replica's queue is full, or the replica has stopped.</exception>
     public async Task EnterAsync(int level)
     {
         await _replica.AmendAsync(batch => batch.Level = level);
@@ -212,7 +231,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         NoVoteReason is null ? _configuration ?? _known : _known;
 
     /// <summary>
-    /// By which this node counts answers. A node without a vote only reads, in the configuration of its peers.
+    /// The quorum by which this node counts replies. A node without a vote only reads, in the configuration of its
+    /// peers.
     /// </summary>
     public Quorum Quorum
     {
@@ -251,20 +271,25 @@ internal sealed class Voters : ILocalIdentity, INodeState
         }
         // The answer to the hello has the new configuration, so that the stream can be opened without another one.
         if (theirs.Configuration is not null) await ApplyAsync(() => StepAfter(theirs));
+
+        // Store the peer's start before any of its replies count. Otherwise this node could crash, forget that start,
+        // and then trust an older copy of the peer's disk (rule R38).
         if (IsMember(theirs))
             await Seen.AdmitAsync(theirs.Node, theirs.DiskId, theirs.Starts, isDurable: NoVoteReason is null);
         if (!isAnswer) return;
         lock (_gate)
         {
+            // Only an answer to this process's hello counts. Any other hello may be old, and omit what the peer has
+            // since seen of this disk (rule R41).
             _check.Answered(theirs.Node, theirs.DiskId);
             CheckAnswered();
         }
     }
 
     /// <summary>
-    /// The frame identity for a peer. Null unless the disk of the peer is in the configuration of the peer, and both
-    /// nodes have the same configuration. A voter's node can still read without its disk, with the identity of its
-    /// peers.
+    /// The cluster id and configuration epoch for frames to a peer. Null unless the peer's disk is a voter in the
+    /// peer's configuration, and both nodes have the same one. If this node is a member but its disk has no vote, it
+    /// uses the peer's configuration, so that it can still read.
     /// </summary>
     public FrameIdentity? IdentityFor(NodeId peer)
     {
@@ -288,8 +313,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         !theirs.IsLost && Known?.HasMember(theirs.Node, theirs.DiskId) == true;
 
     /// <summary>
-    /// A peer remembers more of this disk than it holds: it went backward and never votes again (rule R40). A peer
-    /// that remembers less proves nothing.
+    /// Checks this disk against what a peer remembers of it. If the peer has seen more than the disk holds, the disk
+    /// has lost promises and never votes again (rule R40). A peer that remembers less proves nothing.
     /// </summary>
     private void Compare(NodeId peer, PeerStart seen)
     {
@@ -329,8 +354,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
     }
 
     /// <summary>
-    /// A disk that is invited stores the configuration, although it has no vote in it, but only if it has never had a
-    /// row (rule R73). It waits for rule R41 first, or the cluster would wait for its vote.
+    /// Decides what to do about a hello that carries a configuration. A disk that is invited to join stores the
+    /// configuration without having a vote in it, but only if it is empty (rule R73). It first completes its check
+    /// after a start (rule R41), or the cluster would have to wait for its vote.
     /// </summary>
     private FormationStep StepAfter(Hello theirs)
     {
@@ -342,7 +368,10 @@ internal sealed class Voters : ILocalIdentity, INodeState
             : step;
     }
 
-    /// <summary>One configuration is stored at a time; a step is decided by what is on disk.</summary>
+    /// <summary>
+    /// Waits until no configuration is being stored, and then decides and applies a step. So each decision is based on
+    /// what is on disk.
+    /// </summary>
     private async Task ApplyAsync(Func<FormationStep> decide)
     {
         for (var isApplied = false; !isApplied;)
@@ -373,7 +402,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
                 break;
             case FormationStep.NoVote { Reason: var reason, In: var other } when _loss is null && IsNews(other):
                 if (reason != _notNamed) Log.NoVote(_log, _options.Node, reason);
-                (_notNamed, _notNamedIn) = (reason, other);
+                _notNamed = reason;
+                _notNamedIn = other;
                 VoteLost?.Invoke();
                 break;
             case FormationStep.Refuse refuse:
@@ -382,7 +412,10 @@ internal sealed class Voters : ILocalIdentity, INodeState
         }
     }
 
-    /// <summary>What has given this disk no vote may give it one only later, and in the same cluster.</summary>
+    /// <summary>
+    /// Whether this node may store a configuration now. After a configuration has denied this disk a vote, only that
+    /// one or a later one of the same cluster qualifies.
+    /// </summary>
     private bool MayAdopt(ClusterConfiguration next) => _adopting.IsCompleted && _loss is null
         && (_configuration is not { } mine || MayFollow(mine, next))
         && (IsNews(next) || next.Equals(_notNamedIn));
@@ -391,14 +424,14 @@ internal sealed class Voters : ILocalIdentity, INodeState
         || (before.ClusterId == next.ClusterId && before.ConfigurationEpoch < next.ConfigurationEpoch);
 
     /// <summary>
-    /// No disk has missed more than a few configurations; a forged epoch near the last one would leave none for the
-    /// next change.
+    /// Whether a configuration is of the same cluster, and not implausibly far ahead. No disk has missed more than a
+    /// few configurations; a forged epoch near the last one would leave none for the next change.
     /// </summary>
     private static bool MayFollow(ClusterConfiguration mine, ClusterConfiguration next) =>
         next.ClusterId == mine.ClusterId
         && next.ConfigurationEpoch <= mine.ConfigurationEpoch + Limits.MissedConfigurations;
 
-    /// <summary>This disk has lost something or was removed, and never votes again.</summary>
+    /// <summary>Gives up this disk's vote for good, because it has lost data or its node was removed.</summary>
     private void LoseVote(string reason)
     {
         if (_loss is null) Log.NoVote(_log, _options.Node, reason);
@@ -407,7 +440,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     }
 
     /// <summary>
-    /// A configuration is used once it is on disk, and with it the starts of its members as far as they are known.
+    /// Stores a configuration together with the known starts of the peers, and only then begins to use it.
     /// </summary>
     /// <param name="loss">Why the disk never votes again; null if it may.</param>
     private async Task AdoptAsync(ClusterConfiguration configuration, string? loss)
@@ -418,7 +451,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
             await _replica.AmendAsync(batch =>
             {
                 batch.Progress.AddRange(RestoredDisks.Progress(_replica.Store, configuration));
-                (batch.Configuration, batch.Loss) = (configuration, loss ?? batch.Loss);
+                batch.Configuration = configuration;
+                batch.Loss = loss ?? batch.Loss;
                 if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges
                     && (!isMember || configuration is { IsJoint: true, IsOfOlderProgram: false }))
                     batch.Level = DiskLevels.VoterChanges;
@@ -435,7 +469,11 @@ internal sealed class Voters : ILocalIdentity, INodeState
             if (Mine is null && isMember) Log.Formed(_log, _options.Node, configuration.ClusterId);
             _configuration = configuration;
             Learn(configuration);
-            if (isMember) (_notNamed, _notNamedIn) = (null, null);
+            if (isMember)
+            {
+                _notNamed = null;
+                _notNamedIn = null;
+            }
             CheckAnswered();
         }
         if (isMember) LogVoters(configuration);
@@ -444,7 +482,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     private void LogVoters(ClusterConfiguration configuration)
     {
-        var (node, epoch) = (_options.Node, configuration.ConfigurationEpoch);
+        var node = _options.Node;
+        var epoch = configuration.ConfigurationEpoch;
         if (configuration.IsJoint)
             Log.Changing(_log, node, epoch, configuration.Current, configuration.Target, configuration.NewDisks);
         else if (epoch > 1) Log.Reconfigured(_log, node, epoch, configuration.Current);

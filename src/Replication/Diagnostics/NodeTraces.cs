@@ -5,12 +5,12 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Replication.Diagnostics;
 
 /// <summary>
-/// The spans of a node: where the time of a client's request goes. Only its doors begin traces; the rest adds spans to
-/// sampled ones. Without a listener each of these calls checks one field.
+/// Creates the tracing spans that show where a request spends its time. Only the client-facing interfaces begin traces;
+/// other code adds spans to sampled ones. Without a listener, each call checks just one field.
 /// </summary>
 public static class NodeTraces
 {
-    /// <summary>The ActivitySource of all of it.</summary>
+    /// <summary>The name of the ActivitySource of all spans of a node.</summary>
     public const string SourceName = "OrleansKv";
 
     private const string Node = "orleanskv.node";
@@ -31,7 +31,7 @@ public static class NodeTraces
         : Source.StartActivity(name, ActivityKind.Server, parent.Context)?.SetTag(Node, node.ToString());
 
     /// <summary>Begins a span that ends on another thread.</summary>
-    /// <param name="answers">After so many answers it ends.</param>
+    /// <param name="answers">The number of answers after which the span ends.</param>
     internal static OpenSpan? Begin(
         string name, ActivityKind kind, TraceParent? parent, NodeId node, int answers = 1)
     {
@@ -63,7 +63,7 @@ internal sealed class OpenSpan(Activity span, int answers)
 
     public TraceParent Context { get; } = new(span.TraceId, span.SpanId);
 
-    /// <summary>A callback that counts an answer before it calls this one.</summary>
+    /// <summary>Wraps a callback so that each call first counts as an answer for this span.</summary>
     public Action<T> EndingWith<T>(Action<T> callback) => answer =>
     {
         Answered();

@@ -11,7 +11,7 @@ public sealed class OperationMetrics
     private const string Kind = "db.operation.name";
     private const string Outcome = "orleanskv.outcome";
 
-    /// <summary>The client left before there was an outcome.</summary>
+    /// <summary>The outcome label of an operation whose client left before it ended.</summary>
     private const string Canceled = "canceled";
 
     private static readonly InstrumentAdvice<double> Buckets = new()
@@ -30,14 +30,14 @@ public sealed class OperationMetrics
             "orleanskv.operation.duration", "s", "Duration of the operations of clients.", advice: Buckets);
     }
 
-    /// <returns>For the call at the end of the operation.</returns>
+    /// <returns>The start timestamp, to pass in when the operation ends.</returns>
     public long Start() => _time.GetTimestamp();
 
-    /// <param name="result">Null: the client left.</param>
+    /// <param name="result">The result of the change; null if the client left first.</param>
     public void Changed(Change change, WriteResult? result, long start) =>
         Record(change.Operation.Name, NameOf(result), start);
 
-    /// <param name="result">Null: the client left.</param>
+    /// <param name="result">The result of the read; null if the client left first.</param>
     public void Read(ReadResult? result, long start) => Record("get", NameOf(result), start);
 
     internal void Transacted(WriteResult? result, long start) => Record("transaction", NameOf(result), start);

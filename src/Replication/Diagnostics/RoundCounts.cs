@@ -3,7 +3,9 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Diagnostics;
 
-/// <summary>Counts the round trips of this node to the replicas, and the ways that its gets took.</summary>
+/// <summary>
+/// Counts this node's round trips to the replicas by kind, and its gets by whether the key's grain answered.
+/// </summary>
 public sealed class RoundCounts
 {
     private const string Kind = "orleanskv.round";

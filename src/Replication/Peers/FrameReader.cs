@@ -7,7 +7,9 @@ namespace OrleansKv.Replication.Peers;
 
 /// <summary>Reads frames from a stream, checks them, and passes on their messages one by one.</summary>
 /// <param name="onFrame">Called with the stamp of a frame before its messages; an exception ends the stream.</param>
-/// <param name="pool">For frames that arrive in several segments; null: the shared pool.</param>
+/// <param name="pool">
+/// The buffers for joining a frame that arrives in several segments; null for the shared pool.
+/// </param>
 internal sealed class FrameReader(
     FrameIdentity identity, Action<FrameStamp> onFrame, FrameReader.OnMessage onMessage,
     ArrayPool<byte>? pool = null)
@@ -79,6 +81,9 @@ internal sealed class FrameReader(
         if (Crc32C.Of(payload) != checksum) throw new CodecException("A frame's checksum does not match.");
         var reader = new ByteReader(payload);
         var theirs = FrameIdentity.Read(ref reader);
+
+        // Majorities intersect only among the same voters, so no message from another configuration or cluster may
+        // count (rules R34 and R45).
         if (theirs != identity && theirs.ClusterId == identity.ClusterId) throw FrameIdentity.Changed();
         if (theirs != identity)
             throw new CodecException($"A frame is of cluster {theirs}; this node is in cluster {identity}.");

@@ -9,17 +9,22 @@ namespace OrleansKv.Replication.Peers;
 /// meanwhile are sent before it, so that a small message never waits for more than one large one.
 /// </summary>
 /// <param name="stamp">
-/// The stamp of a frame, taken when it is closed: every reply in it was on disk before, so its number covers them.
+/// Returns the sender's start id and last synced change number. It is called when a frame is closed, so the number
+/// covers every reply in the frame.
 /// </param>
-/// <param name="shared">Bounds this stream together with others; null: it has only its own bound.</param>
+/// <param name="shared">
+/// A limit on unsent bytes that this stream shares with others; null if only its own limit applies.
+/// </param>
 internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp, SendBudget? shared = null)
 {
     /// <summary>
-    /// A frame is closed once it is longer, so that the peer can process it while the next one is filled.
+    /// The size beyond which a frame is closed, so that the peer can process it while the next one is filled.
     /// </summary>
     private const int FrameTarget = 1024 * 1024;
 
-    /// <summary>A longer message gets its own frame. On a link of 1 Gbit/s, this takes half a millisecond.</summary>
+    /// <summary>
+    /// The size beyond which a message gets its own frame. Sending that much takes half a millisecond at 1 Gbit/s.
+    /// </summary>
     private const int LargeMessage = 64 * 1024;
 
     /// <summary>
@@ -33,7 +38,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     private const int FirstBuffer = 64 * 1024;
     private const int Header = 8;
 
-    /// <summary>More bytes than the header, identity and stamp of a frame take.</summary>
+    /// <summary>An upper bound on the bytes of a frame's header, identity and stamp.</summary>
     private const int HeaderRoom = 64;
 
     private readonly Lock _gate = new();
@@ -46,7 +51,10 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     private ByteWriter _filling = new(FirstBuffer);
     private ByteWriter _sending = new(FirstBuffer);
 
-    /// <summary>The last large frame that was sent. A new one for each would bring a full collection nearer.</summary>
+    /// <summary>
+    /// The buffer of the last large frame, kept for reuse. Allocating one for each frame would cause more full garbage
+    /// collections.
+    /// </summary>
     private ByteWriter? _spare;
     private int _frameStart = -1;
     private int _largeBytes;
@@ -63,9 +71,13 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
 
     public FrameIdentity Identity => identity;
 
-    /// <summary>Odd while bytes are being written to the stream; otherwise even. It grows with every write.</summary>
+    /// <summary>
+    /// A counter that is incremented before and after each write to the stream, so it is odd while a write is in
+    /// progress.
+    /// </summary>
     public long Writes => Volatile.Read(ref _writes);
 
+    /// <summary>Encodes a message, and queues it for sending.</summary>
     /// <returns>False when too many bytes are waiting, or the stream has ended.</returns>
     public bool TryAdd<T>(long id, T message, Action<ByteWriter, T> encode)
     {
@@ -143,7 +155,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
         shared?.Add(bytes);
     }
 
-    /// <summary>Takes everything small that waits, for <see cref="_sending"/>.</summary>
+    /// <summary>Moves all waiting small messages to <see cref="_sending"/>.</summary>
     /// <returns>The frame to send after it; null if no large message waits.</returns>
     private ByteWriter? Swap()
     {
@@ -173,14 +185,14 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
         Count(frame.Length);
     }
 
-    /// <summary>Removes what was added since, and the frame with it if that was opened since.</summary>
+    /// <summary>Truncates the buffer to an earlier length, which also discards a frame that was opened there.</summary>
     private void Withdraw(int before)
     {
         _filling.Truncate(before);
         if (_frameStart == before) _frameStart = -1;
     }
 
-    /// <returns>Where it starts.</returns>
+    /// <returns>The offset of the new frame in the buffer.</returns>
     private int OpenFrame(ByteWriter to)
     {
         var start = to.Length;

@@ -3,9 +3,12 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Who sends a frame, and how much of its state is on stable storage at that time (rule R39).</summary>
+/// <summary>
+/// The part of a frame that identifies the sending process, and says how far its disk is synced. Peers use it to detect
+/// a disk that later loses data (rule R39).
+/// </summary>
 /// <param name="Start">
-/// The start of the sender; empty if it has no vote: then it counts nothing of its own, and only reads.
+/// The random id that the sender drew when it opened its store; empty if it has no vote, and so may only read.
 /// </param>
 /// <param name="Change">The change number up to which its disk is synced.</param>
 public readonly record struct FrameStamp(Guid Start, long Change)
@@ -20,7 +23,8 @@ public readonly record struct FrameStamp(Guid Start, long Change)
 
     internal static FrameStamp Read(ref ByteReader from)
     {
-        var (start, change) = (from.Guid(), from.UInt64());
+        var start = from.Guid();
+        var change = from.UInt64();
         return change <= Limits.LastChange
             ? new(start, (long)change)
             : throw new CodecException($"{change} is not a change number.");

@@ -6,9 +6,11 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>How two nodes introduce themselves before they open a stream: node, disk and cluster.</summary>
-/// <param name="Configured">The node names in the cluster file: nodes form a cluster only with the same.</param>
+/// <param name="Configured">
+/// The node names in the sender's cluster file. Only nodes with the same list form a cluster.
+/// </param>
 /// <param name="IsServing">The node is a voter and has reached a majority since it started.</param>
-/// <param name="Configuration">Null while the disk belongs to no cluster.</param>
+/// <param name="Configuration">The sender's voter configuration; null while its disk belongs to no cluster.</param>
 /// <param name="Forming">
 /// The id of the cluster that the empty disks met so far would form (rule R35); empty while one is missing.
 /// </param>
@@ -23,10 +25,10 @@ public sealed record Hello(
     private const byte Version = 2;
     private const int LongestNames = 64;
 
-    /// <summary>The starts of the disk of the sender.</summary>
+    /// <summary>The most recent openings of the sender's store, by which peers detect an outdated copy of it.</summary>
     public StartHistory Starts { get; init; } = StartHistory.First(Guid.Empty);
 
-    /// <summary>The disk of the sender went backward or was removed: it never votes again (rule R40).</summary>
+    /// <summary>Whether the sender's disk has lost data or was removed, and so never votes again (rule R40).</summary>
     public bool IsLost { get; init; }
 
     /// <summary>What the sender has seen of the disk of the receiver; null if it never met it.</summary>

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Who this node is to its peers, and which of them it counts.</summary>
+/// <summary>How this node identifies itself to its peers, and decides whose messages to trust.</summary>
 internal interface ILocalIdentity
 {
     /// <summary>The identity of frames in this node's configuration; null while it has none.</summary>
@@ -15,7 +15,7 @@ internal interface ILocalIdentity
     /// <summary>The current hello of this node, without what it has seen of the receiver.</summary>
     Hello Hello { get; }
 
-    /// <summary>The stamp of a frame that is sent now.</summary>
+    /// <summary>The stamp for an outgoing frame: this start's id and the last synced change number.</summary>
     FrameStamp Stamp { get; }
 
     /// <summary>The current hello to a peer, with what this node has seen of the disk of the peer.</summary>
@@ -36,7 +36,10 @@ internal interface ILocalIdentity
     /// <summary>Whether the configuration has a voter of this name, with whichever disk.</summary>
     bool IsOfCluster(NodeId node) => true;
 
-    /// <summary>Notes what a peer has announced for a stream, even a refused one; null: it is down.</summary>
+    /// <summary>
+    /// Records the feature levels that a peer announced for a stream, even a refused one. Null means that the peer is
+    /// down.
+    /// </summary>
     void NoteProgram(NodeId peer, PeerProgram? program)
     {
     }

@@ -6,7 +6,10 @@ internal interface ILocalNode : ILocalIdentity
     /// <summary>Answers a request of a peer. Must not block: it is called by the reader of the stream.</summary>
     void Answer(PeerRequest request, Action<PeerReply> reply);
 
-    /// <summary>Answers a request of the protocol, which a node can do without a callback. Must not block.</summary>
+    /// <summary>
+    /// Answers a consensus request. Implementations can use the receiver to avoid allocating a callback. Must not
+    /// block.
+    /// </summary>
     void Answer(PeerRequest.Protocol request, IReplyReceiver receiver) =>
         Answer(request, reply => receiver.Receive(Hello.Node, reply.ToReply()));
 }

@@ -9,7 +9,7 @@ internal interface IPeerTransport : IDisposable
 {
     /// <summary>Exchanges hellos.</summary>
     /// <exception cref="IOException">
-    /// The peer does not answer, or not as a node; or an HttpRequestException.
+    /// The peer does not answer, or is not a node. An HttpRequestException may be thrown instead.
     /// </exception>
     /// <exception cref="CodecException">The answer is not a hello, or is the hello of another node.</exception>
     Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation);
@@ -34,6 +34,8 @@ internal sealed record PeerProgram(int Oldest, int Latest)
 {
     public static readonly PeerProgram This = new(FeatureLevel.Oldest, FeatureLevel.Latest);
 
-    /// <summary>Whether a node of this release, with a disk at that level, exchanges requests with it.</summary>
+    /// <summary>
+    /// Whether this node, with its disk at the given feature level, may exchange requests with the peer's release.
+    /// </summary>
     public bool Suits(int level) => Latest >= Math.Max(level, FeatureLevel.Oldest);
 }

@@ -6,10 +6,12 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>The link to one replica: that of this process, or that of a peer.</summary>
 public interface IReplicaLink : IVoterClock
 {
-    /// <summary>Whether it answers pings. Unless this node awaits an upgrade, it is then reachable.</summary>
+    /// <summary>
+    /// Whether the replica answers pings. That makes it reachable, unless this node is waiting for an upgrade.
+    /// </summary>
     bool IsAnswering => IsReachable;
 
-    /// <summary>Whether it is reachable, and its answers count for a majority.</summary>
+    /// <summary>Whether the replica is reachable, and its answers count toward a majority.</summary>
     bool IsVoting => IsReachable;
 
     /// <summary>
@@ -20,10 +22,13 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>
     bool IsFilling => false;
 
-    /// <summary>What the peer has reported last; null: nothing.</summary>
+    /// <summary>The status that the peer reported last; null if there is none.</summary>
     PeerStatus? Status => null;
 
-    /// <summary>What was last seen of the history policies there, while it had a vote; null: nothing.</summary>
+    /// <summary>
+    /// The versions of the history policies that the replica last reported while it had a vote; null if there is no
+    /// report.
+    /// </summary>
     PolicyReport? Policies => null;
 
     /// <summary>
@@ -40,7 +45,7 @@ public interface IReplicaLink : IVoterClock
 /// <summary>The links to all nodes that have an address.</summary>
 public interface IReplicaLinks
 {
-    /// <summary>The link to the replica of this process comes first.</summary>
+    /// <summary>All links, beginning with the one to this process's own replica.</summary>
     ImmutableArray<IReplicaLink> WithOwn { get; }
 }
 

@@ -12,7 +12,7 @@ internal interface IReplyReceiver
     void Receive(NodeId from, Reply reply);
 }
 
-/// <summary>For requests that are too rare to need a receiver of their own.</summary>
+/// <summary>Adapts a callback to a receiver, for requests that are too rare for the allocation to matter.</summary>
 internal sealed class ReplyCallback(Action<Reply> callback) : IReplyReceiver
 {
     public void Receive(NodeId from, Reply reply) => callback(reply);

@@ -33,12 +33,13 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
         lock (_gate)
         {
             if (_contact == Contact.Up) return;
-            (_contact, _unusual) = (Contact.Up, null);
+            _contact = Contact.Up;
+            _unusual = null;
             Log.Connected(log, self, peer, address);
         }
     }
 
-    /// <summary>A reply arrived.</summary>
+    /// <summary>Notes that a reply has arrived, and logs the recovery if the peer had been silent.</summary>
     public void Heard()
     {
         if (_contact != Contact.Silent) return;
@@ -123,6 +124,6 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
     };
 }
 
-/// <summary>The peer knows less than the feature level of this node (rule R59).</summary>
+/// <summary>Thrown when a peer's release is too old for this node's feature level (rule R59).</summary>
 internal sealed class OlderProgramException()
     : IOException("it runs a release before 0.6, and counts as down until it is upgraded");

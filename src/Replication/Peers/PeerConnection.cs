@@ -10,7 +10,10 @@ internal sealed class PeerConnection(
 {
     private const int ReconnectPause = 200;
 
-    /// <summary>The pause just after a new configuration, when late hellos of the old one may end a stream.</summary>
+    /// <summary>
+    /// Milliseconds before reconnecting just after a configuration change, when late hellos of the old configuration
+    /// may end a stream.
+    /// </summary>
     private const int SwitchPause = 20;
 
     /// <summary>Ends the open stream, or the pause before the next one.</summary>
@@ -19,7 +22,10 @@ internal sealed class PeerConnection(
     private volatile int _level;
     private long _switchedAt;
 
-    /// <summary>The peer has answered the last hello: all that is known of one that gets no stream.</summary>
+    /// <summary>
+    /// Whether the peer answered the last hello. That is the only sign of life from a peer to which no stream is
+    /// opened.
+    /// </summary>
     public bool HasGreeted => _hasGreeted;
 
     /// <summary>The highest feature level that the peer knew when its last stream was opened.</summary>
@@ -29,7 +35,8 @@ internal sealed class PeerConnection(
     {
         while (!stop.IsCancellationRequested)
         {
-            var (began, before) = (time.GetTimestamp(), self.Identity);
+            var began = time.GetTimestamp();
+            var before = self.Identity;
             try
             {
                 if (await IntroduceAsync() is { } identity) await RunStreamAsync(identity, user);
@@ -60,7 +67,9 @@ internal sealed class PeerConnection(
         }
     }
 
-    /// <summary>This node has stored another configuration. A stream that was opened in it since is kept.</summary>
+    /// <summary>
+    /// Reconnects after this node has stored a new configuration, unless the open stream already uses it.
+    /// </summary>
     /// <param name="open">The identity of the open stream; null if there is none.</param>
     public void OnSwitched(FrameIdentity? open)
     {
@@ -124,6 +133,9 @@ internal sealed class PeerConnection(
         var sender = new FrameSender(identity, () => self.Stamp);
         await using var stream = await transport.OpenAsync(sender, stop);
         self.NoteProgram(peer, stream.Program);
+
+        // A release that is too old could alter entries that it does not understand, so its replies must not count
+        // (rules R59 and R146).
         if (!stream.Program.Suits(self.Level)) throw new OlderProgramException();
         _level = stream.Program.Latest;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -135,7 +147,8 @@ internal sealed class PeerConnection(
     }
 
     /// <summary>
-    /// Nothing of another start than the one that was met counts: the peer was restarted, or it is a copy.
+    /// Ends the stream if the configuration has changed, or a frame is not from the process that sent the hello. A
+    /// restarted or copied peer may have lost promises, and must be checked again (rule R38).
     /// </summary>
     private void OnFrame(FrameIdentity identity, FrameStamp stamp)
     {
@@ -144,7 +157,9 @@ internal sealed class PeerConnection(
     }
 }
 
-/// <summary>What sends requests on the streams of a <see cref="PeerConnection"/>.</summary>
+/// <summary>
+/// The user of a <see cref="PeerConnection"/>, which sends requests on its streams and receives the replies.
+/// </summary>
 internal interface IStreamUser
 {
     void Opened(FrameSender stream);

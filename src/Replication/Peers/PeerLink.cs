@@ -26,7 +26,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private readonly PeerClock _clock;
     private readonly NumberRange _range;
 
-    /// <summary>It is also the lock under which requests are numbered, and the stream is closed.</summary>
+    /// <summary>
+    /// The requests that await replies. Also the lock for numbering requests and for closing the stream.
+    /// </summary>
     private readonly PendingReplies _pending;
     private volatile FrameSender? _stream;
     private long _nextId;
@@ -43,8 +45,16 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         NodeId node, string address, IPeerTransport transport, ILocalIdentity self, ReplicationTiming timing,
         TimeProvider time, ILogger log)
     {
-        (Node, _transport, _self, _timing, _time, _log) = (node, transport, self, timing, time, log);
-        (_pending, _silence, _clock, _range) = (new(time), new(time), new(time), new(self.Hello.Node, time, log));
+        Node = node;
+        _transport = transport;
+        _self = self;
+        _timing = timing;
+        _time = time;
+        _log = log;
+        _pending = new(time);
+        _silence = new(time);
+        _clock = new(time);
+        _range = new(self.Hello.Node, time, log);
         _report = new(self.Hello.Node, node, address, log);
         Delays = new(time);
         Connection = new(node, transport, self, _report, time, _stop.Token);
@@ -62,7 +72,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public PingDelays Delays { get; }
 
-    /// <summary>The report in the last pong; null before the first, and from release 0.7 or older.</summary>
+    /// <summary>
+    /// The speed measurements in the peer's last pong; null before the first pong, or if the peer runs 0.7 or older.
+    /// </summary>
     public SpeedReport? Speed => _speed;
 
     /// <summary>A stream is open, whether or not the peer answers on it.</summary>
@@ -70,7 +82,10 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public bool IsAnswering => IsConnected && SilentFor < _timing.Suspicion;
 
-    /// <summary>A node that awaits an upgrade sends no operation, not even a read (rule R146).</summary>
+    /// <summary>
+    /// Whether operations may be sent to the peer. While this node awaits an upgrade it sends none, not even reads
+    /// (rule R146).
+    /// </summary>
     public bool IsReachable => IsAnswering && !_self.AwaitsUpgrade;
 
     /// <inheritdoc cref="PeerSilence.Milliseconds"/>
@@ -85,13 +100,18 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public bool IsFilling => IsConnected && Status is { IsFilling: true };
 
-    /// <summary>The peer has asked that others own its keys, on the stream that is open now.</summary>
+    /// <summary>
+    /// Whether the connected peer wants other nodes to own its keys: it is stopping, or its disk hangs or is being
+    /// filled.
+    /// </summary>
     public bool IsYielding => IsFilling || (IsConnected && _reports.OnThisStream is { IsYielding: true });
 
     /// <summary>The peer announced its stop and then closed the stream, without having fallen silent.</summary>
     public bool HasLeft => _hasLeft && !IsConnected;
 
-    /// <summary>The cluster file no longer has this address, or the node is stopping.</summary>
+    /// <summary>
+    /// Whether the link is closed for good, because its address has left the cluster file or this node is stopping.
+    /// </summary>
     public bool IsClosed => _stop.IsCancellationRequested;
 
     public PolicyReport? Policies => _policies;
@@ -99,12 +119,12 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     public ClockReading? Clock => _clock.Read(IsReachable);
 
     /// <summary>
-    /// About what the clock of the peer shows, in Unix milliseconds; the time of this node if it was never measured.
+    /// An estimate of the peer's clock, in Unix milliseconds; this node's time if it was never measured.
     /// </summary>
     public long UnixNow => _clock.Read(isAnswering: false).MidpointOr(
         Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
 
-    /// <summary>Requests without a reply.</summary>
+    /// <summary>The number of requests that await a reply.</summary>
     public int Pending
     {
         get
@@ -144,7 +164,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <inheritdoc cref="PeerReports.Announce"/>
     public void Update(PeerStatus news) => _reports.Announce(news);
 
-    /// <summary>This node has stored another configuration.</summary>
+    /// <summary>Reconnects if necessary, after this node has stored a new voter configuration.</summary>
     public void OnSwitched() => Connection.OnSwitched(_stream?.Identity);
 
     public async ValueTask DisposeAsync()
@@ -191,7 +211,8 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         lock (_pending)
         {
             if (_stream is not { } stream || _pending.Count >= Limits.PeerQueue) return false;
-            // The peer answers in the configuration of the stream (rule R45).
+            // The peer answers in the stream's configuration. If the request is for another one, its reply would count
+            // toward a majority of the wrong voters (rule R45).
             if (request.IsOfConfiguration && request.ConfigurationEpoch != stream.Identity.ConfigurationEpoch)
                 return false;
             try
@@ -234,7 +255,8 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     private void Ping()
     {
-        var (sent, news) = (_clock.Start(), _reports.Announcements);
+        var sent = _clock.Start();
+        var news = _reports.Announcements;
         var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Identity.ConfigurationEpoch ?? 0);
         var sentAt = Delays.Begin();
         if (!Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait)) Delays.End(sentAt);
@@ -259,7 +281,10 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         foreach (var waiting in lost) Deliver(waiting, new PeerReply.Unreachable(reason));
     }
 
-    /// <summary>A bug in one callback must not affect other requests or the loops of this link.</summary>
+    /// <summary>
+    /// Passes a reply to its waiter, and logs any exception. A bug in one callback must not affect other requests or
+    /// the loops of this link.
+    /// </summary>
     private void Deliver(Waiter waiter, PeerReply reply)
     {
         try

@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Peers;
 
 /// <summary>The links to all other nodes of the cluster file, which may change while the node runs.</summary>
 /// <param name="own">The link to the replica of this process.</param>
-/// <param name="create">Takes a node and its address for peers.</param>
+/// <param name="create">Creates the link to a node, given the address of its peer port.</param>
 internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink> create)
     : IReplicaLinks, IAsyncDisposable
 {
@@ -51,6 +51,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
         }
     }
 
+    /// <summary>Starts all links, including those that are added later.</summary>
     /// <param name="started">Called for each link that is started, now or later.</param>
     public void Start(Action<PeerLink> started)
     {

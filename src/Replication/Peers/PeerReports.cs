@@ -11,21 +11,30 @@ internal sealed class PeerReports
     /// <summary>The last status, even of an earlier stream; null before the first one.</summary>
     public PeerStatus? Last => _last;
 
-    /// <summary>Null until the peer has reported since the stream was opened: it may be another process.</summary>
+    /// <summary>
+    /// The last status since the current stream was opened, or null. An earlier one may be from a process that has
+    /// ended.
+    /// </summary>
     public PeerStatus? OnThisStream => _onThisStream;
 
     public int Announcements => _announcements;
 
     public void BeginStream() => _onThisStream = null;
 
-    /// <summary>Takes a status that the peer has sent by itself.</summary>
+    /// <summary>Records a status that the peer has sent without being asked.</summary>
     public void Announce(PeerStatus status)
     {
-        lock (_gate) (_announcements, _last, _onThisStream) = (_announcements + 1, status, status);
+        lock (_gate)
+        {
+            _announcements++;
+            _last = status;
+            _onThisStream = status;
+        }
     }
 
+    /// <summary>Records the status in a pong, unless an announcement has arrived since the ping.</summary>
     /// <param name="announcements">
-    /// The number of announcements before the ping. They take another stream, and may overtake it.
+    /// The number of announcements when the ping was sent. They travel on another stream, and may overtake the pong.
     /// </param>
     public void Answer(PeerStatus status, int announcements)
     {

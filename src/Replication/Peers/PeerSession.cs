@@ -55,14 +55,17 @@ internal sealed class PeerSession(
         var request = PeerRequestCodec.Read(ref body, identity.ConfigurationEpoch);
         Volatile.Write(ref _heard, _heard + 1);
         var responder = new Responder(this, id);
+
+        // A disk without a vote could reuse a ballot for a different entry, so its node may only read (rule R36).
         if (!_mayPropose && NeedsVote(request)) responder.Respond(ReadsOnly);
         else if (request is PeerRequest.Protocol protocol) self.Answer(protocol, responder);
         else self.Answer(request, responder.Respond);
     }
 
     /// <summary>
-    /// A sender counts its own vote beside the one of this replica, so its start must be known here, and be the newest
-    /// of its disk (rule R38). One that says that it has no vote may read.
+    /// Checks the sender of a frame, and decides whether it may propose. A proposer counts its own vote too, so it must
+    /// be the newest known start of its disk, not an older copy that has lost promises (rule R38). A sender that
+    /// declares no vote may still read.
     /// </summary>
     private void OnFrame(FrameStamp stamp)
     {
@@ -79,7 +82,8 @@ internal sealed class PeerSession(
             or PeerRequest.Heads { Seal: not null } or PeerRequest.Drain;
 
     /// <summary>
-    /// Usually called on the thread of the writer. A reply is dropped when too many bytes are waiting.
+    /// Queues a reply for sending. Usually called on the thread of the writer. A reply is dropped when too many bytes
+    /// are waiting.
     /// </summary>
     private void Reply(long id, PeerReply reply)
     {
@@ -94,7 +98,7 @@ internal sealed class PeerSession(
         }
     }
 
-    /// <summary>When sending fails, the whole stream ends.</summary>
+    /// <summary>Sends the replies. If that fails, it ends the whole stream.</summary>
     private async Task SendAsync(Stream output, CancellationTokenSource ended)
     {
         try

@@ -14,7 +14,8 @@ internal sealed class PeerSilence(TimeProvider time)
     /// </summary>
     public long Milliseconds(bool isConnected)
     {
-        var (heard, asked) = (Volatile.Read(ref _heardAt), Volatile.Read(ref _askedAt));
+        var heard = Volatile.Read(ref _heardAt);
+        var asked = Volatile.Read(ref _askedAt);
         if (heard == 0) return long.MaxValue;
         if (!isConnected) return (long)time.GetElapsedTime(heard).TotalMilliseconds;
         return asked == 0 ? 0 : (long)time.GetElapsedTime(asked).TotalMilliseconds;

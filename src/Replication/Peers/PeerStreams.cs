@@ -6,12 +6,15 @@ namespace OrleansKv.Replication.Peers;
 /// </summary>
 internal sealed class PeerStreams
 {
-    /// <summary>Two for each old and new voter, because an old stream may be half open, and two more.</summary>
+    /// <summary>
+    /// The most open streams: two for each old and new voter, because a previous stream may be half open, plus two
+    /// spares.
+    /// </summary>
     internal const int MaxOpen = 4 * Limits.Voters + 2;
 
     private readonly List<(PeerSession Session, Action End)> _open = [];
 
-    /// <summary>Replies that wait on all streams together.</summary>
+    /// <summary>The shared limit on the bytes of unsent replies on all streams.</summary>
     public SendBudget Replies { get; } = new();
 
     /// <summary>
@@ -47,6 +50,6 @@ internal sealed class SendBudget
 
     public bool IsUsedUp => Volatile.Read(ref _waiting) > Limits.PeerReplyBytes;
 
-    /// <param name="bytes">Negative: they were sent, or their stream has ended.</param>
+    /// <param name="bytes">The bytes that were queued; negative for bytes that were sent or discarded.</param>
     public void Add(long bytes) => Interlocked.Add(ref _waiting, bytes);
 }

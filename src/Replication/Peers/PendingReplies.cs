@@ -9,6 +9,7 @@ internal sealed class PendingReplies(TimeProvider time)
 
     public int Count => _waiting.Count;
 
+    /// <summary>Registers a request that was sent.</summary>
     /// <param name="patience">
     /// Longest wait for the reply. A peer whose queue was full never replies, although the stream is open.
     /// </param>
@@ -38,7 +39,7 @@ internal sealed class PendingReplies(TimeProvider time)
     }
 }
 
-/// <summary>What gets the reply to one request: a callback, or for a request of the protocol a receiver.</summary>
+/// <summary>The recipient of one request's reply: a callback, or a receiver for a consensus request.</summary>
 internal readonly record struct Waiter(Action<PeerReply>? Callback, IReplyReceiver? Receiver = null)
 {
     /// <summary>Whether the request is an operation for the owner of its key.</summary>

@@ -11,6 +11,7 @@ internal sealed class PingDelays(TimeProvider time)
     private TimeSpan _sum;
     private int _ended;
 
+    /// <summary>Records that a ping is being sent.</summary>
     /// <returns>The argument for <see cref="End"/>.</returns>
     public long Begin()
     {

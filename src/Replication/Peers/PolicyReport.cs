@@ -1,18 +1,20 @@
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// What a voter has of the history policies, as its pong or this node's own replica shows (rule R132).
+/// A voter's versions of the history policies, from its pong or from this node's own replica (rule R132).
 /// </summary>
 /// <param name="Stored">The version in its replica, which may not be chosen; 0: none.</param>
 public sealed record PolicyReport(long Stored)
 {
-    /// <summary>The version that the changes of a peer use at least.</summary>
+    /// <summary>The lowest version of the policies that the peer's writes use.</summary>
     public long Used { get; init; }
 
-    /// <summary>The ping that a peer answered with it; null: it holds now.</summary>
+    /// <summary>
+    /// The ping that this report answered, which bounds its age; null for the local replica, whose report is current.
+    /// </summary>
     public SentPing? Ping { get; init; }
 
-    /// <param name="Timestamp">On the monotonic clock of this process.</param>
-    /// <param name="ConfigurationEpoch">That of its stream.</param>
+    /// <param name="Timestamp">When the ping was sent, on the monotonic clock of this process.</param>
+    /// <param name="ConfigurationEpoch">The configuration epoch of the stream that carried the ping.</param>
     public readonly record struct SentPing(long Timestamp, long ConfigurationEpoch);
 }

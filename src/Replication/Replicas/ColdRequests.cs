@@ -11,7 +11,10 @@ namespace OrleansKv.Replication.Replicas;
 internal sealed class ColdRequests(
     NodeId node, ReplicaQueue queue, RowFetcher rows, Func<Request.OfKey, ReplicaWork, bool> isCold)
 {
-    /// <summary>Deferred requests still count in the writer's queue, and leave half of it to the other keys.</summary>
+    /// <summary>
+    /// The limit on the bytes of deferred requests. They still count toward the writer's queue, so this leaves half of
+    /// it for other keys.
+    /// </summary>
     private const long MaxBytes = Limits.ReplicaQueueBytes / 2;
 
     private static readonly ReplyCallback NoReceiver = new(_ => { });
@@ -19,16 +22,21 @@ internal sealed class ColdRequests(
     /// <summary>For each row that is being fetched, the requests of its key in the order of their arrival.</summary>
     private readonly Dictionary<Key, List<ReplicaWork>> _deferred = [];
 
-    /// <summary>Requests whose rows have arrived. They go before all others, which may be later ones of a key.</summary>
+    /// <summary>
+    /// Requests whose rows have been fetched. They are taken first, so that later requests for their keys cannot
+    /// overtake them.
+    /// </summary>
     private readonly Queue<ReplicaWork> _fetched = new();
     private long _deferredBytes;
 
     public bool HasFetched => _fetched.Count > 0;
 
-    /// <summary>All requests that are held here, for a writer that ends.</summary>
+    /// <summary>All requests that are held here, so that the writer can refuse them when it stops.</summary>
     public IEnumerable<ReplicaWork> All => _fetched.Concat(_deferred.Values.SelectMany(requests => requests));
 
-    /// <summary>Takes the next work that can join a batch, and defers the cold requests before it.</summary>
+    /// <summary>
+    /// Takes the next work that can join a batch. Requests on the way that need a disk read are deferred.
+    /// </summary>
     public bool TryTake(Queue<ReplicaWork> taken, out ReplicaWork work)
     {
         while (!_fetched.TryDequeue(out work))
@@ -42,8 +50,9 @@ internal sealed class ColdRequests(
     }
 
     /// <summary>
-    /// A request waits behind earlier ones of its key even if it needs no read. If an accept overtook its predecessor,
-    /// the replica would not see which operation ids the entry has dropped (rule R70).
+    /// Whether a request must be deferred. A request waits behind earlier ones of its key even if it needs no read. If
+    /// an accept overtook its predecessor, the replica would not see which operation ids the entry has dropped (rule
+    /// R70).
     /// </summary>
     private bool MustWait(Request.OfKey request, ReplicaWork work) =>
         _deferred.ContainsKey(request.Key) || isCold(request, work);

@@ -1,7 +1,10 @@
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>A pause of the writer between two commits (rule R79). The replica answers reads meanwhile.</summary>
-/// <param name="began">Called on the thread of the writer. It must see to it that the hold ends.</param>
+/// <summary>
+/// A pause of the replica's writer between two commits, during which a backup takes snapshots of other replicas (rule
+/// R79). The replica still answers reads.
+/// </summary>
+/// <param name="began">Called on the writer thread when the pause begins. It must arrange for the pause to end.</param>
 internal sealed class CommitHold(Replica replica, ReplicaQueue queue, Action<CommitHold> began)
 {
     private volatile bool _isOver;

@@ -8,10 +8,13 @@ namespace OrleansKv.Replication.Replicas;
 /// Times the commits of a replica. Slow ones are logged, at most once a second; while one does not complete, the disk
 /// hangs, and the node asks the others to own its keys.
 /// </summary>
-/// <param name="patience">A commit in progress for longer means that the disk hangs.</param>
+/// <param name="patience">How long a commit may run before the disk is considered to hang.</param>
 internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan patience, ILogger log)
 {
-    /// <summary>A sync of a healthy disk takes a few milliseconds; etcd warns from the same time.</summary>
+    /// <summary>
+    /// The duration from which a commit counts as slow. A sync of a healthy disk takes a few milliseconds; etcd warns
+    /// from the same time.
+    /// </summary>
     internal static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -24,7 +27,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
     private bool _isHangLogged;
     private readonly Queue<SlowCommits> _lastMinute = [];
 
-    /// <summary>Null: nothing is measured.</summary>
+    /// <summary>The metrics to which commits are reported; null if metrics are off.</summary>
     public CommitMetrics? Metrics
     {
         set => _metrics = value;
@@ -59,7 +62,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         }
     }
 
-    /// <summary>Called by the thread of the writer around each commit.</summary>
+    /// <summary>Runs a commit and records its duration. Called on the writer thread.</summary>
     public void Run<T>(Action<T> commit, T state)
     {
         var began = time.GetTimestamp();
@@ -70,21 +73,29 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
         Durations.Add(took);
         _metrics?.Committed(took);
         if (took < Slow) return;
-        lock (_gate) (_count, _longest) = (_count + 1, took > _longest ? took : _longest);
+        lock (_gate)
+        {
+            _count++;
+            _longest = took > _longest ? took : _longest;
+        }
     }
 
     /// <summary>Records how many requests were answered after one commit.</summary>
     public void Answered(int requests) => _metrics?.Answered(requests);
 
-    /// <summary>Logs what was slow since the last call, and once that the disk hangs. Called once a second.</summary>
+    /// <summary>
+    /// Logs the slow commits since the last call, and logs a hanging disk once per hang. Called once a second.
+    /// </summary>
     public void Report()
     {
         int count;
         TimeSpan longest;
         lock (_gate)
         {
-            (count, longest) = (_count, _longest);
-            (_count, _longest) = (0, TimeSpan.Zero);
+            count = _count;
+            longest = _longest;
+            _count = 0;
+            _longest = TimeSpan.Zero;
         }
         if (count > 0)
         {
@@ -100,7 +111,7 @@ internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan pat
     private readonly record struct SlowCommits(long At, int Count, TimeSpan Longest);
 }
 
-/// <summary>The commits of a replica. Called by the thread of the writer only.</summary>
+/// <summary>Histograms of the duration and size of a replica's commits. Only the writer thread uses them.</summary>
 internal sealed class CommitMetrics(Meter meter)
 {
     private static readonly InstrumentAdvice<double> Times = new()

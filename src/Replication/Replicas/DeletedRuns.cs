@@ -16,15 +16,18 @@ internal sealed class DeletedRuns
     /// <summary>The most rows up to which runs are merged.</summary>
     public const int LongestRun = 256;
 
-    /// <summary>Four million deleted keys: ten minutes at the highest rate. The oldest are evicted.</summary>
+    /// <summary>
+    /// The limit on runs, beyond which the oldest are evicted. It covers four million deleted keys, or ten minutes of
+    /// deletes at the highest rate.
+    /// </summary>
     private const int MaxRuns = 16_384;
 
-    /// <summary>Hints that wait, and values stored during one proof.</summary>
+    /// <summary>The limit on waiting hints, and on the keys that may get a value while a run is being proven.</summary>
     private const int MaxKeys = 4096;
 
     private readonly Lock _gate = new();
 
-    /// <summary>Disjoint, in the order of their keys.</summary>
+    /// <summary>The runs, in key order. They do not overlap.</summary>
     private readonly List<Run> _runs = [];
     private readonly List<Key> _hints = [];
 
@@ -32,17 +35,23 @@ internal sealed class DeletedRuns
     private readonly List<Key> _storing = [];
 
     /// <summary>
-    /// The keys that got a value in any commit since a proof began; null: there is no proof that could be used.
+    /// The keys that got a value since <see cref="BeginProof"/>; null if no proof is in progress, or it was abandoned.
     /// </summary>
     private List<Key>? _storedMeanwhile;
     private Key? _lastDeleted;
     private long _deleted;
     private long _added;
 
-    /// <summary>Fewer rows are scanned faster than they are proven. Tests and the simulation use fewer.</summary>
+    /// <summary>
+    /// The fewest rows that are worth a run: fewer are faster to scan than to prove deleted. Tests and the simulation
+    /// lower it.
+    /// </summary>
     public int ShortestRun { get; set; } = 8;
 
-    /// <summary>Called by the writer before it commits a value for a key that has none.</summary>
+    /// <summary>
+    /// Removes a key from its run, so that scans see it again. Called by the writer before it commits a value for a key
+    /// that has none.
+    /// </summary>
     public void Storing(Key key)
     {
         lock (_gate)
@@ -54,7 +63,10 @@ internal sealed class DeletedRuns
         }
     }
 
-    /// <summary>Called by the writer after each commit.</summary>
+    /// <summary>
+    /// Subtracts erased rows from their runs, and samples deleted keys as hints for new runs. Called by the writer
+    /// after each commit.
+    /// </summary>
     public void Committed(StoreBatch batch)
     {
         lock (_gate)
@@ -78,7 +90,10 @@ internal sealed class DeletedRuns
                 _hints.Add(key);
     }
 
-    /// <summary>A sample of the keys deleted since the last call, with the last of them.</summary>
+    /// <summary>
+    /// Takes the keys around which to look for new runs: a sample of those deleted since the last call, including the
+    /// latest.
+    /// </summary>
     public Key[] TakeHints()
     {
         lock (_gate)
@@ -91,20 +106,26 @@ internal sealed class DeletedRuns
         }
     }
 
-    /// <summary>Called before the rows of a run are read. One proof at a time.</summary>
+    /// <summary>
+    /// Starts tracking the keys that get a value, so that the next run excludes them. Call it before reading the run's
+    /// rows. Only one proof may be in progress.
+    /// </summary>
     public void BeginProof()
     {
         lock (_gate) _storedMeanwhile = [.. _storing];
     }
 
-    /// <summary>Adds a span, except for keys that have got a value since the proof began.</summary>
-    /// <param name="rows">The rows in it that are in no run yet.</param>
+    /// <summary>
+    /// Records a span as a run of deleted keys, except for keys that got a value since <see cref="BeginProof"/>.
+    /// </summary>
+    /// <param name="rows">The deleted keys in the span that are not in a run yet.</param>
     /// <param name="unproven">The rows that must not be skipped.</param>
     /// <param name="hasHistories">Some of the rows keep a history (rule R64).</param>
     public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven, bool hasHistories = false)
     {
         lock (_gate)
         {
+            // Without the complete list of new values, the run could hide a live key from listings (rule R64).
             if (_storedMeanwhile is not { } stored) return;
             _storedMeanwhile = null;
             var holes = unproven.Concat(stored).Select(key => key.Text).Where(span.Contains).Order(KeyOrder.Instance);
@@ -138,7 +159,7 @@ internal sealed class DeletedRuns
         }
     }
 
-    /// <summary>Whether a run with histories overlaps the span.</summary>
+    /// <summary>Whether the span overlaps a run in which some deleted keys keep a history.</summary>
     public bool HasHistoriesIn(KeySpan span)
     {
         lock (_gate)
@@ -155,7 +176,8 @@ internal sealed class DeletedRuns
 
     private KeySpan LowestGap(KeySpan span, bool skipsHistories = true)
     {
-        var (from, next) = (span.From, EndingAbove(span.From));
+        var from = span.From;
+        var next = EndingAbove(span.From);
         for (; next < _runs.Count && !KeySpan.IsBelow(from, _runs[next].Span.From); next++)
         {
             if (_runs[next].HasHistories && !skipsHistories) return span.Within(_runs[next].Span);
@@ -167,7 +189,8 @@ internal sealed class DeletedRuns
 
     private KeySpan HighestGap(KeySpan span, bool skipsHistories)
     {
-        var (to, next) = (span.To, span.To is null ? _runs.Count : EndingAbove(span.To));
+        var to = span.To;
+        var next = span.To is null ? _runs.Count : EndingAbove(span.To);
         if (next == _runs.Count || !KeySpan.IsBelow(_runs[next].Span.From, to)) next--;
         for (; next >= 0 && (_runs[next].Span.To is not { } end || !KeySpan.IsBelow(end, to)); next--)
         {
@@ -201,7 +224,8 @@ internal sealed class DeletedRuns
     /// <summary>Joins a run with the next one.</summary>
     private void Merge(int at)
     {
-        var (left, right) = (_runs[at], _runs[at + 1]);
+        var left = _runs[at];
+        var right = _runs[at + 1];
         if (left.Rows + right.Rows > LongestRun) return;
         var hasHistories = left.HasHistories || right.HasHistories;
         _runs[at] = new(new(left.Span.From, right.Span.To), left.Rows + right.Rows, _added, hasHistories);
@@ -229,7 +253,8 @@ internal sealed class DeletedRuns
         if (IndexOf(key) is not (>= 0 and var at)) return;
         var half = _runs[at] with { Rows = _runs[at].Rows / 2 };
         _runs.RemoveAt(at);
-        // A proof in progress may have skipped this run, and would cover its keys without the mark (rule R64).
+        // A proof in progress may have skipped this run, and would cover its keys without noting that they have
+        // histories (rule R64).
         if (half.Rows < ShortestRun && half.HasHistories) _storedMeanwhile = null;
         if (half.Rows < ShortestRun) return;
         KeySpan[] sides = [half.Span.UpTo(key, descending: false), half.Span.After(key, descending: false)];
@@ -242,7 +267,8 @@ internal sealed class DeletedRuns
     /// <summary>The index of the first run that ends above the text.</summary>
     private int EndingAbove(string text)
     {
-        var (low, high) = (0, _runs.Count);
+        var low = 0;
+        var high = _runs.Count;
         while (low < high)
         {
             var middle = (low + high) / 2;
@@ -252,6 +278,7 @@ internal sealed class DeletedRuns
         return low;
     }
 
-    /// <param name="Added">Grows with every run that is added.</param>
+    /// <summary>A span of deleted keys, with an estimate of its number of rows.</summary>
+    /// <param name="Added">A sequence number, by which the oldest runs are evicted.</param>
     private readonly record struct Run(KeySpan Span, int Rows, long Added, bool HasHistories);
 }

@@ -33,6 +33,7 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
         }
     }
 
+    /// <summary>Queues a read, and passes its result to a callback.</summary>
     /// <param name="read">Reads the disk, and passes the result to its argument. It must not throw.</param>
     /// <param name="refusal">The result if the queue is full, or the read times out.</param>
     /// <param name="done">Called exactly once, on any thread.</param>
@@ -78,7 +79,9 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
         }
     }
 
-    /// <summary>Takes the oldest waiting read, unless the most are running. Called under the lock.</summary>
+    /// <summary>
+    /// Takes the oldest waiting read, unless the limit on parallel reads is reached. Called under the lock.
+    /// </summary>
     private PendingRead? TryBeginNext()
     {
         if (_running.Count >= parallel || !_waiting.TryDequeue(out var next)) return null;

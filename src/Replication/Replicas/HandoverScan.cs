@@ -8,19 +8,24 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>What one replica contributes to the filling of a new disk, and to a handover.</summary>
+/// <summary>
+/// The reads with which a replica answers peers that catch up from it, or that hand the keys over to new voters.
+/// </summary>
 internal static class HandoverScan
 {
-    /// <summary>An answer ends with the entry that passes it, so it fits in a frame.</summary>
+    /// <summary>The size at which an answer takes no more entries, so that it fits in a frame.</summary>
     private const int EntryBytes = 1024 * 1024;
 
-    /// <summary>Bytes of entries that are read for an answer without them, so that it comes within a round.</summary>
+    /// <summary>
+    /// The most bytes to scan for an answer that carries no entries, so that it arrives before the round times out.
+    /// </summary>
     private const int ReadBytes = 4 * EntryBytes;
 
-    /// <summary>What reads of the first keys would answer.</summary>
+    /// <summary>Reads the accepted ballot and entry of each key, in order, until the answer is full.</summary>
     public static PeerReply.Entries Entries(IAcceptorStore store, IReadOnlyList<Key> keys)
     {
-        var (held, bytes) = (new List<Reply.ReadAnswer>(keys.Count), 0);
+        var held = new List<Reply.ReadAnswer>(keys.Count);
+        var bytes = 0;
         foreach (var key in keys.TakeWhile(_ => bytes < EntryBytes))
         {
             var row = store.ReadOnce(key);
@@ -42,7 +47,10 @@ internal static class HandoverScan
         return new PeerReply.Highest(new(ballots.Max(), Math.Max(rows.Revision, state.Floor.Revision)));
     }
 
-    /// <summary>Unlike a listing, with deleted keys and system keys (rule R75).</summary>
+    /// <summary>
+    /// Reads a page of keys with their accepted ballots. Unlike a listing, it includes deleted keys and system keys
+    /// (rule R75).
+    /// </summary>
     public static PeerReply.HandedOver Page(IAcceptorStore store, PeerRequest.HandOver request)
     {
         var held = new List<(Key, Ballot)>();
@@ -53,11 +61,16 @@ internal static class HandoverScan
         return new(held, last);
     }
 
-    /// <summary>Rules R75, R117 and R129.</summary>
+    /// <summary>
+    /// Hashes the keys, accepted ballots and clear epochs of a range, so that replicas can compare it without sending
+    /// rows (rules R75, R117 and R129).
+    /// </summary>
     public static PeerReply.Heads Heads(IAcceptorStore store, PeerRequest.Heads request)
     {
         const int Piece = 8 * 1024;
-        var (change, bytes, rows) = (store.LastChange, new ByteWriter(2 * Piece), 0);
+        var change = store.LastChange;
+        var bytes = new ByteWriter(2 * Piece);
+        var rows = 0;
         if (request.MayCoverAll && store.TryGetAllHeads() is { } all)
             return new(new(all, Rows: 0, Last: null), change, store.IsMostlySorted, store.Level);
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -76,11 +89,17 @@ internal static class HandoverScan
         return new(new(hash, rows, last), change, store.IsMostlySorted, store.Level);
     }
 
-    /// <summary>What reads of the next keys would answer, as the accepts that store it (rule R117).</summary>
+    /// <summary>
+    /// Reads the next page of entries in key order, encoded as the accepts that store them at another replica (rule
+    /// R117).
+    /// </summary>
     public static PeerReply.Copied Copy(IAcceptorStore store, PeerRequest.Copy request)
     {
-        var (held, epoch) = (new EncodedAccepts(), store.State.Epoch);
-        var (rows, bytes, last) = (0, 0, (string?)null);
+        var held = new EncodedAccepts();
+        var epoch = store.State.Epoch;
+        var rows = 0;
+        var bytes = 0;
+        string? last = null;
         store.VisitRecords(KeySpan.AllAfter(request.After), row =>
         {
             if (!row.Accepted.IsNone && row.Epoch >= row.EpochOfKey(epoch)) held.Add(row);
@@ -91,11 +110,17 @@ internal static class HandoverScan
         return new(held, last);
     }
 
-    /// <summary>Replicas with the same entries stop at the same key, unless one has many bare promises.</summary>
-    /// <returns>The last key that was covered; null: all were.</returns>
+    /// <summary>
+    /// Visits the next page of rows that have an accepted entry. Rows with only a promise are counted separately, so
+    /// replicas with the same entries stop at the same key, unless one has many such rows.
+    /// </summary>
+    /// <returns>The last key of the page; null if the scan reached the end of the store.</returns>
     public static string? VisitAccepted(IAcceptorStore store, string? after, int limit, Action<RecordView> take)
     {
-        var (accepted, promised, bytes, last) = (0, 0, 0, (string?)null);
+        var accepted = 0;
+        var promised = 0;
+        var bytes = 0;
+        string? last = null;
         store.VisitRecords(KeySpan.AllAfter(after), head =>
         {
             if (!head.Accepted.IsNone) take(head);

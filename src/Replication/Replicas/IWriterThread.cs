@@ -5,7 +5,10 @@ internal interface IWriterThread : IDisposable
 {
     void Start(Action run);
 
-    /// <summary>Called by the thread itself. Returns immediately if it was woken since it last slept.</summary>
+    /// <summary>
+    /// Sleeps until woken, or until the timeout. Called by the thread itself. Returns immediately if it was woken since
+    /// it last slept.
+    /// </summary>
     void Sleep(int milliseconds = Timeout.Infinite);
 
     void Wake();

@@ -16,7 +16,9 @@ internal sealed class RecentDurations(int capacity)
         }
     }
 
-    /// <summary>The median, which a few threads that waited for a processor do not distort.</summary>
+    /// <summary>
+    /// Returns the median duration. Unlike the mean, it is not distorted by a few threads that waited for a processor.
+    /// </summary>
     /// <returns>Null if no duration was added since the last call.</returns>
     public TimeSpan? TakeMedian()
     {

@@ -20,7 +20,7 @@ internal sealed class RecentErasures
     /// <summary>The number of the newer generation; never 0.</summary>
     public int Generation => _generation;
 
-    /// <summary>Called by the writer for each row that it erases.</summary>
+    /// <summary>Remembers an erased tombstone. Called by the writer.</summary>
     public void Add(Key key, long epoch, Ballot accepted)
     {
         lock (_gate)
@@ -44,6 +44,9 @@ internal sealed class RecentErasures
                 || _older.GetValueOrDefault(register) >= copy.Ballot;
     }
 
-    /// <summary>Whether that may have happened in the given generation or since. For the writer.</summary>
+    /// <summary>
+    /// Whether the replica may have erased this entry, or a later one of its key, in the given generation or since.
+    /// Also true if that generation is forgotten. Called by the writer.
+    /// </summary>
     public bool MayCover(Request.Accept copy, int generation) => _generation > generation + 1 || Covers(copy);
 }

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Replicas;
 /// </summary>
 public sealed class Replica : IDisposable
 {
-    /// <summary>Requests in one commit: bounds the time to the first answer.</summary>
+    /// <summary>The most requests in one commit. It bounds how long the first of them waits for its reply.</summary>
     private const int MaxBatch = 4096;
 
     /// <summary>
@@ -19,15 +19,18 @@ public sealed class Replica : IDisposable
     /// </summary>
     private const long FullBatchBytes = Limits.CommitBytes / 4;
 
-    /// <summary>Scans at a time. Unlike a fetch, a scan also keeps a processor busy.</summary>
+    /// <summary>
+    /// The most scans that run in parallel. It is low because a scan, unlike the fetch of one row, also keeps a
+    /// processor busy.
+    /// </summary>
     private const int ParallelScans = 8;
 
-    /// <summary>As long as a peer waits for the answer to a scan.</summary>
+    /// <summary>The time limit of a scan, which equals the time that a peer waits for the answer.</summary>
     private static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(30);
 
     internal static readonly Reply.Unreachable DiskTooSlow = new("The replica's disk did not complete a read in time.");
 
-    /// <summary>The answer to a value while the disk has no room for it; everything else is still accepted.</summary>
+    /// <summary>The reply to an accept that <see cref="FullDiskRules"/> refuses for lack of disk space.</summary>
     internal static readonly Reply.Unreachable DiskFull =
         new("The replica's disk is nearly full.") { IsDiskFull = true };
 
@@ -44,13 +47,15 @@ public sealed class Replica : IDisposable
     private readonly ColdRequests _cold;
     private readonly IWriterThread _writer;
 
-    /// <summary>The disk had no vote when it was opened, so nothing depends on it.</summary>
+    /// <summary>
+    /// Whether the disk had already lost its vote when it was opened. Damage to such a disk does not stop the node.
+    /// </summary>
     private readonly bool _isLost;
 
     /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
 
-    /// <summary>The holds that begin after the current commit. Only the thread of the writer uses them.</summary>
+    /// <summary>The pauses for backups that begin after the current commit. Only the writer thread uses them.</summary>
     private readonly Queue<CommitHold> _holds = new();
     private long _commitsBegun;
     private long _policyVersion;
@@ -66,16 +71,21 @@ public sealed class Replica : IDisposable
     {
     }
 
-    /// <param name="commits">Null: commits are not timed.</param>
+    /// <param name="commits">Times the commits; null if they are not timed.</param>
     /// <param name="offload">See <see cref="INodeEnvironment.Offload"/>.</param>
     internal Replica(
         IAcceptorStore store, Action<Exception> fatal, Func<string, IWriterThread> newThread, CommitMonitor? commits,
         TimeProvider time, Action<Action> offload)
     {
-        (_store, _commit, _fatal, _commits) = (store, store.Commit, fatal, commits);
-        (Node, _isLost) = (store.Identity.Node, store.Loss is not null);
+        _store = store;
+        _commit = store.Commit;
+        _fatal = fatal;
+        _commits = commits;
+        Node = store.Identity.Node;
+        _isLost = store.Loss is not null;
         _writer = newThread($"store {Node}");
-        (_queue, Snapshots) = (new(_writer), new(this));
+        _queue = new(_writer);
+        Snapshots = new(this);
         Rows = new(store, Fail, time, offload);
         Scans = new(ParallelScans, ScanTimeout, time, offload);
         _cold = new(Node, _queue, Rows, IsCold);
@@ -83,10 +93,13 @@ public sealed class Replica : IDisposable
         _writer.Start(Run);
     }
 
-    /// <summary>Before every commit, on the thread of the writer: adds what can wait for a commit.</summary>
+    /// <summary>
+    /// Raised on the writer thread before a batch is committed. Handlers add data that does not deserve a sync of its
+    /// own.
+    /// </summary>
     internal event Action<StoreBatch>? Committing;
 
-    /// <summary>After every commit and its replies, on the thread of the writer.</summary>
+    /// <summary>Raised on the writer thread after a batch is committed and its replies are sent.</summary>
     internal event Action<StoreBatch>? Committed;
 
     public NodeId Node { get; }
@@ -94,14 +107,17 @@ public sealed class Replica : IDisposable
     public IAcceptorStore Store => _store;
 
     /// <summary>
-    /// Whether no majority has room. Proposers then refuse new values themselves, so an accept only finishes something.
+    /// Whether the voters that have disk space are too few for a majority. A full replica then still helps to finish
+    /// the writes that have begun.
     /// </summary>
-    internal Func<bool> IsNeeded { get; init; } = () => false;
+    internal Func<bool> HasNoMajorityRoom { get; init; } = () => false;
 
-    /// <summary>What scans of this replica skip.</summary>
+    /// <summary>The runs of deleted keys that scans of this replica skip.</summary>
     internal DeletedRuns Runs { get; } = new();
 
-    /// <summary>The ids that the chosen entries of busy keys have lately dropped.</summary>
+    /// <summary>
+    /// The operation ids that no longer fit into the entries of busy keys, kept for a while to recognize retries.
+    /// </summary>
     internal DroppedIds DroppedIds { get; } = new();
 
     internal RecentErasures Erasures { get; } = new();
@@ -110,24 +126,34 @@ public sealed class Replica : IDisposable
 
     internal RowFetcher Rows { get; }
 
-    /// <summary>Runs the reads of many rows. They have their own threads, so that they hold up no fetch.</summary>
+    /// <summary>
+    /// Runs reads of many rows, on separate threads so that they do not delay fetches of single rows.
+    /// </summary>
     internal DiskReads Scans { get; }
 
-    /// <summary>Changes while requests of the protocol arrive. It is not exact: threads may overwrite it.</summary>
+    /// <summary>
+    /// An approximate count of consensus requests, which shows whether any arrived between two readings. Concurrent
+    /// increments may be lost.
+    /// </summary>
     internal int Requests { get; private set; }
 
-    /// <summary>The number of commits, which grows before anything of a commit is visible.</summary>
+    /// <summary>
+    /// The number of commits that have begun. It is incremented before any effect of a commit is visible.
+    /// </summary>
     internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
 
     /// <summary>
-    /// The version of the history policies that it has accepted last, in memory for pongs (rule R132).
+    /// The version of the history policies that this replica accepted last. It is cached for the replies to pings (rule
+    /// R132).
     /// </summary>
     internal long PolicyVersion => Volatile.Read(ref _policyVersion);
 
     /// <summary>Requests that wait for the next commit.</summary>
     internal int Waiting => _queue.Length;
 
-    /// <summary>Counts the requests of proposers and readers, roughly: it shows how busy clients keep it.</summary>
+    /// <summary>
+    /// An approximate count of requests from proposers and readers, which shows how busy clients keep the replica.
+    /// </summary>
     internal long Served { get; set; }
 
     private bool HasFailed => Volatile.Read(ref _failed) != 0;
@@ -149,7 +175,7 @@ public sealed class Replica : IDisposable
         if (AnswerOrEnqueue(request, configuration, receiver, isCopy) is { } answer) receiver.Receive(Node, answer);
     }
 
-    /// <summary>Adds something to the next commit.</summary>
+    /// <summary>Lets a callback add data to the next commit. The callback runs on the writer thread.</summary>
     /// <returns>
     /// Completes when the commit is on disk; fails with an IOException when the addition was not and will not be
     /// stored.
@@ -235,7 +261,7 @@ public sealed class Replica : IDisposable
         _store.Dispose();
     }
 
-    /// <summary><see cref="Handle(Request, long, Action{Reply})"/>, for catch-up.</summary>
+    /// <summary>Handles a request from catch-up, and returns the reply as a task.</summary>
     internal Task<Reply> HandleAsync(Request request, long configuration)
     {
         var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -260,7 +286,8 @@ public sealed class Replica : IDisposable
     internal Task<bool> AcceptAllAsync(IReadOnlyList<Request.Accept> accepts, long configuration)
     {
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var (left, isWhole) = (accepts.Count, true);
+        var left = accepts.Count;
+        var isWhole = true;
         var receiver = new ReplyCallback(reply => // on the thread of the writer
         {
             isWhole &= reply is Reply.Acceptance;
@@ -271,6 +298,7 @@ public sealed class Replica : IDisposable
         return !HasFailed && _queue.TryAddAll(all) ? done.Task : Task.FromResult(false);
     }
 
+    /// <summary>Answers a request from committed state if possible, and otherwise queues it.</summary>
     /// <param name="isFetched">The request has waited for its row once, and does not wait again.</param>
     /// <returns>The reply; null if it follows later, after a commit or a fetch.</returns>
     private Reply? AnswerOrEnqueue(
@@ -279,6 +307,9 @@ public sealed class Replica : IDisposable
         try
         {
             if (HasFailed) return Stopped;
+
+            // A sender in another configuration would count the reply toward a majority of the wrong voters (rule R45).
+            // The writer may store a new configuration during the read, so the check is repeated afterward.
             if (_store.ConfigurationEpoch != configuration) return OtherConfiguration;
             if (TryAnswerWithoutCommit(request, isFetched, out var cold) is { } answer)
                 return _store.ConfigurationEpoch == configuration ? answer : OtherConfiguration;
@@ -306,8 +337,8 @@ public sealed class Replica : IDisposable
         });
 
     /// <summary>
-    /// Reads and confirms under the current epoch change nothing. The epoch must not move while the row is
-    /// read.
+    /// Answers a request that changes nothing, such as a read, from committed state. Returns null if it needs a commit
+    /// or a fetch.
     /// </summary>
     /// <param name="cold">The request, if it needs no commit but its row must be fetched first; otherwise null.</param>
     private Reply? TryAnswerWithoutCommit(Request request, bool isFetched, out Request.OfKey? cold)
@@ -317,6 +348,8 @@ public sealed class Replica : IDisposable
         while (true)
         {
             var state = _store.State;
+
+            // A newer clear epoch must be synced before the reply, or a crash could bring cleared keys back (rule R22).
             if (request.Epoch > state.Epoch) return null;
             if (TryAnswerFromMemory(state, request) is { } known && _store.State == state) return known;
             if (!isFetched && request is Request.OfKey read && Rows.IsCold(read.Key))
@@ -325,14 +358,17 @@ public sealed class Replica : IDisposable
                 return null;
             }
             Register? row = request is Request.OfKey ofKey ? _store.Read(ofKey.Key) : null;
-            if (_store.State == state && (row?.Entry?.Epoch ?? 0) <= state.Epoch)
-                return Acceptor.On(state, row, request).Reply;
+
+            // A commit between the two reads could pair an erased row with the old floor, or a new entry with the old
+            // clear epoch. The reply would then hide a promise or an entry, so read both again.
+            var isConsistent = _store.State == state && (row?.Entry?.Epoch ?? 0) <= state.Epoch;
+            if (isConsistent) return Acceptor.On(state, row, request).Reply;
         }
     }
 
     /// <summary>
-    /// A reader that already has the entry of this replica needs only its ballot, which saves a disk read. The
-    /// reply is the one that the acceptor would give with the row.
+    /// Answers a read without loading the row, if the reader already has this replica's entry and so needs only its
+    /// ballot; otherwise returns null. The acceptor would give the same reply.
     /// </summary>
     private Reply? TryAnswerFromMemory(ReplicaState state, Request request) =>
         request is Request.Read { Known: { IsNone: false } known, WithPromise: false } read
@@ -341,6 +377,7 @@ public sealed class Replica : IDisposable
             ? new Reply.ReadAnswer(known, null)
             : null;
 
+    /// <summary>The loop of the writer thread. When it ends, all unanswered requests are refused.</summary>
     private void Run()
     {
         try
@@ -357,6 +394,9 @@ public sealed class Replica : IDisposable
         foreach (var work in _queue.End().Concat(_cold.All)) work.Receiver.Receive(Node, Stopped);
     }
 
+    /// <summary>
+    /// Performs one group commit: applies waiting requests to a batch in memory, syncs the batch, and then replies.
+    /// </summary>
     private void CommitBatch(Queue<ReplicaWork> taken)
     {
         var batch = new StoreBatch();
@@ -368,48 +408,77 @@ public sealed class Replica : IDisposable
             bytes += work.Bytes;
             _replies.Add((work, Stopped)); // it is answered even if the commit fails
             work.Amend?.Invoke(batch);
-            _replies[^1] = (work, work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request));
+            Reply answer = work.Request is null ? Reply.Acceptance.Instance : Apply(work, work.Request);
+            _replies[^1] = (work, answer);
         }
         if (_replies.Count == 0) return; // all requests wait for their rows
+
+        // The clear epoch and the floors go into the same commit as the rows. Otherwise a crash could forget an epoch
+        // that was acknowledged, or the promise of an erased row (rules R22 and R27).
         if (state != _store.State) batch.State = state;
         if (batch.Rows.TryGetValue(PolicyTable.Key, out var policies))
             Volatile.Write(ref _policyVersion, VersionOf(policies));
         if (!batch.IsEmpty) Committing?.Invoke(batch);
+
+        // After a clear, a sweep deletes the old rows in one step. Planning it raises this batch's floors above those
+        // rows, so it must precede the commit, or their promises would be lost (rule R65).
         var sweep = Sweep.Plan(_store, batch);
+
+        // Reply only after the sync. A proposer must not count a promise or an acceptance that a crash could still undo
+        // (rule R5).
         if (!batch.IsEmpty) Commit(batch);
         foreach (var (work, reply) in _replies) work.Receiver.Receive(Node, reply);
         Runs.Committed(batch);
         _commits?.Answered(_replies.Count);
         _replies.Clear();
         _queue.Release(bytes);
+
+        // The sweep keeps only system keys and the rows of this batch. If another commit came first, the sweep would
+        // delete its rows (rule R65).
         if (sweep is not null) Commit(sweep);
         Committed?.Invoke(batch);
+
+        // A backup pauses the writer here, between commits, so that the snapshots of a majority show the same instant
+        // (rule R79).
         while (_holds.TryDequeue(out var hold)) hold.Wait();
 
         Reply Apply(ReplicaWork work, Request request)
         {
+            // The voters may have changed while the request was queued, even within this batch. Its sender would count
+            // the reply toward a majority of the wrong voters (rule R45).
             var epoch = batch.Configuration?.ConfigurationEpoch ?? _store.ConfigurationEpoch;
             if (epoch != work.ConfigurationEpoch) return OtherConfiguration;
             var key = (request as Request.OfKey)?.Key;
             var row = request is Request.OfKey ofKey ? RowOf(batch, ofKey, work) : null;
-            if (_store.Room >= DiskRoom.Full && _store.Room >= NeedsRoom(work, row)) return DiskFull;
+            if (_store.Room >= DiskRoom.Full && _store.Room >= FullDiskRules.RefusedFrom(work, row, HasNoMajorityRoom))
+                return DiskFull;
+
             var step = Learnable(work) is { } chosen
                 ? Acceptor.Learn(state, row, chosen)
                 : Acceptor.On(state, row, request);
             state = step.State;
+
+            // Remember the erasure, or a copy that catch-up fetched earlier could bring the key back (rule R147).
             if (request is Request.Erase erase && step.Row is null && row?.Entry?.Epoch == erase.Epoch)
                 Erasures.Add(erase.Key, erase.Epoch, row.Accepted);
             if (key is { } changed && !IsUnchanged(row, step.Row)) batch.Rows[changed] = step.Row;
+
+            // Listings skip runs of deleted keys. They would miss the new value unless its key leaves its run before
+            // the commit (rule R64).
             if (request is Request.Accept m && step.Row?.Entry is { IsVacant: false } && !row.HasValueIn(m.Epoch))
                 Runs.Storing(m.Key);
+
+            // An entry keeps only its latest operation ids. Remember the older ones, so that a late retry can still get
+            // its first result (rule R70).
             if (request is Request.Accept accept) DroppedIds.Add(row, accept);
             return step.Reply;
         }
     }
 
     /// <summary>
-    /// The copy that this work may store below a promise, or null. If the key was deleted and erased since the peers
-    /// were asked, only the floor keeps the old value from coming back, so the ordinary rule applies (rule R147).
+    /// The accept in this work if it is known to be chosen, and so may be stored despite a higher promise; otherwise
+    /// null. Also null if the key may have been erased since the peers were asked: only the ordinary accept rule then
+    /// keeps the old value from coming back (rule R147).
     /// </summary>
     private Request.Accept? Learnable(ReplicaWork work) =>
         work is { ProvenSince: > 0, Request: Request.Accept copy } && !Erasures.MayCover(copy, work.ProvenSince)
@@ -424,30 +493,6 @@ public sealed class Replica : IDisposable
         if (_commits is null) _commit(batch);
         else _commits.Run(_commit, batch);
     }
-
-    /// <summary>
-    /// How full the disk must be for the request to be refused; null: it never is. An entry that this replica has is
-    /// accepted again even on a full disk: a read may need that. The store's own keys are few and small, and the
-    /// cluster depends on them. What was begun before the disks were full is finished (rule R111).
-    /// </summary>
-    private DiskRoom? NeedsRoom(ReplicaWork work, Register? row)
-    {
-        if (work.Request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
-        var isNeeded = !work.IsCopy && IsNeeded();
-        if (entry.Lock is not null && entry.Lock != row?.Entry?.Lock && !isNeeded) return DiskRoom.Full;
-        if (row?.Entry?.Epoch == entry.Epoch && row.Entry.Revision == entry.Revision) return null;
-        var isBegun = row?.Entry?.Lock is not null || isNeeded;
-        return AddsNoValue(entry, row?.Entry) || isBegun ? DiskRoom.Exhausted : DiskRoom.Full;
-    }
-
-    /// <summary>
-    /// A tombstone can carry values that this replica has refused in its history, unless it directly follows the stored
-    /// entry. One without a history is always stored, even with the result of a getdel: no replica could erase it
-    /// otherwise, and the consumed jobs of a queue would fill the other disks.
-    /// </summary>
-    private static bool AddsNoValue(Entry entry, Entry? stored) =>
-        entry.IsVacant || entry.Bytes < stored?.Bytes
-        || (entry.IsTombstone && stored is { IsTombstone: false } && entry.Revision == stored.Revision + 1);
 
     /// <summary>The row to which the writer applies a request: from this batch, or else the committed one.</summary>
     private Register? RowOf(StoreBatch batch, Request.OfKey request, ReplicaWork work)
@@ -484,8 +529,8 @@ public sealed class Replica : IDisposable
         a?.Promised == b?.Promised && a?.Accepted == b?.Accepted && ReferenceEquals(a?.Entry, b?.Entry);
 
     /// <summary>
-    /// Reports a failure, which ends the process. A read after the replica was closed is not a failure. Damage of a
-    /// disk that is known to be lost is no news: the node continues without reading it.
+    /// Reports a failure of the store, which ends the process. A read after the replica was closed is ignored. If a
+    /// disk that has already lost its vote is damaged, the node continues without reading it.
     /// </summary>
     internal void Fail(Exception e)
     {

@@ -7,7 +7,10 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>Reads a page of rows with their ballots, of a replica (rule R88) or of its snapshot (rule R82).</summary>
 internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
 {
-    /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
+    /// <summary>
+    /// The most seeks for one answer. Without a limit, a scan could skip many runs of deleted keys without ever filling
+    /// its page.
+    /// </summary>
     private const int MaxSeeks = 512;
 
     private readonly List<PageRow> _rows = new(request.Values);
@@ -22,7 +25,7 @@ internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
 
     private bool IsFull => _rows.Count == Limits.PageKeys || _values == request.Values || _bytes >= request.Bytes;
 
-    /// <summary>The clear epoch must not move while the rows are read.</summary>
+    /// <summary>Reads a page, and reads it again if a clear happened meanwhile.</summary>
     /// <param name="runs">Deleted keys to leave out (rule R64); null for a snapshot (rule R84).</param>
     public static PeerReply.Page Read(IRows source, DeletedRuns? runs, PeerRequest.Page request)
     {
@@ -64,7 +67,10 @@ internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
         return !IsFull || Stop(_rest.After(key.Text, Descending));
     }
 
-    /// <summary>Applications may have millions of keys, so a range of system keys is passed in one step.</summary>
+    /// <summary>
+    /// Skips a hidden system key and the rest of its folder in one seek, because applications may have millions of
+    /// keys.
+    /// </summary>
     private bool Skip(Key hidden)
     {
         var slash = hidden.Text.IndexOf('/', Key.SystemPrefix.Length);
@@ -75,7 +81,8 @@ internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
 
     private bool Stop(KeySpan rest)
     {
-        (_rest, _hasStopped) = (rest, true);
+        _rest = rest;
+        _hasStopped = true;
         return false;
     }
 }

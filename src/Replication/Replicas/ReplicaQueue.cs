@@ -16,7 +16,7 @@ internal readonly record struct ReplicaWork(
     /// <summary>Whether the work is from catch-up: no proposer waits for it.</summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>Whether it is one of many copies in the order of their keys.</summary>
+    /// <summary>Whether the work is part of a bulk copy in key order.</summary>
     public bool IsSorted { get; init; }
 
     /// <summary>
@@ -25,7 +25,9 @@ internal readonly record struct ReplicaWork(
     /// </summary>
     public int ProvenSince { get; init; }
 
-    /// <summary>Instead of work for a commit: what the writer must run because a fetch has ended.</summary>
+    /// <summary>
+    /// A callback that the writer runs when a row has been fetched; null for work that goes into a commit.
+    /// </summary>
     public Action? Notice { get; init; }
 
     public long Bytes => Envelope + ((Request as Request.Accept)?.Entry.Bytes ?? 0);
@@ -35,7 +37,8 @@ internal readonly record struct ReplicaWork(
 internal sealed class ReplicaQueue(IWriterThread writer)
 {
     /// <summary>
-    /// Milliseconds for which releases wait for other work (rule R128): a client's next request arrives within them.
+    /// Milliseconds for which the release of a transaction lock waits to share a commit with other work (rule R128). A
+    /// client's next request usually arrives within that time.
     /// </summary>
     private const int Linger = 2;
 
@@ -44,7 +47,10 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     private Queue<ReplicaWork> _taken = new();
     private long _bytes;
 
-    /// <summary>Waking a thread that is already running would cost more than adding the work.</summary>
+    /// <summary>
+    /// Whether the writer needs to be woken. Waking a thread that is already running would cost more than adding the
+    /// work.
+    /// </summary>
     private bool _isWriterAsleep;
 
     /// <summary>Some of the waiting work must be committed without delay.</summary>
@@ -66,7 +72,7 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     /// <returns>False when the queue is full or closed.</returns>
     public bool TryAdd(ReplicaWork work) => TryAddAll([work]);
 
-    /// <summary>Adds all or nothing.</summary>
+    /// <summary>Adds all the work, or none of it if the queue is full or closed.</summary>
     public bool TryAddAll(ReadOnlySpan<ReplicaWork> all)
     {
         lock (_gate)
@@ -84,7 +90,8 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     }
 
     /// <summary>
-    /// Adds a <see cref="ReplicaWork.Notice"/>, even to a full queue: the requests that wait for it are counted already.
+    /// Adds a <see cref="ReplicaWork.Notice"/>, even to a full queue, because the requests that wait for it are already
+    /// counted.
     /// </summary>
     public void AddNotice(ReplicaWork notice)
     {
@@ -101,24 +108,28 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     /// <returns>Null when the queue is closed and empty.</returns>
     public Queue<ReplicaWork>? Take()
     {
-        for (var lingers = false; ;)
+        var lingers = false;
+        while (true)
         {
             lock (_gate)
             {
                 if (_waiting.Count > 0 && (_isUrgent || lingers || IsClosed))
                 {
-                    (_waiting, _taken, _isUrgent, _isWriterAsleep) = (_taken, _waiting, false, false);
+                    (_waiting, _taken) = (_taken, _waiting);
+                    _isUrgent = false;
+                    _isWriterAsleep = false;
                     return _taken;
                 }
                 if (IsClosed) return null;
-                (lingers, _isWriterAsleep) = (_waiting.Count > 0, true);
+                lingers = _waiting.Count > 0;
+                _isWriterAsleep = true;
             }
             writer.Sleep(lingers ? Linger : Timeout.Infinite);
         }
     }
 
-    /// <summary>Called by the writer: it takes no work until the condition holds, or the queue is closed.</summary>
-    /// <param name="isDone">Whoever makes it true must then call <see cref="Wake"/>.</param>
+    /// <summary>Blocks the writer thread until the condition holds or the queue is closed.</summary>
+    /// <param name="isDone">The condition. Code that makes it true must then call <see cref="Wake"/>.</param>
     public void SleepUntil(Func<bool> isDone)
     {
         while (true)
@@ -153,7 +164,7 @@ internal sealed class ReplicaQueue(IWriterThread writer)
         }
     }
 
-    /// <summary>Called when the writer has ended.</summary>
+    /// <summary>Closes the queue after the writer has stopped.</summary>
     /// <returns>The work that will not be done.</returns>
     public IReadOnlyList<ReplicaWork> End()
     {

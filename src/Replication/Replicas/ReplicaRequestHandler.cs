@@ -9,7 +9,10 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>Answers requests to a replica, from its own node and from peers.</summary>
 internal static class ReplicaRequestHandler
 {
-    /// <summary>So many rows in memory are read in less time than it takes to wake another thread.</summary>
+    /// <summary>
+    /// The most keys whose ballots are read on the caller's thread. If they are in memory, that is faster than waking
+    /// another thread.
+    /// </summary>
     private const int FewKeys = 16;
 
     private static readonly PeerReply DiskTooSlow = PeerReply.From(Replica.DiskTooSlow);
@@ -110,7 +113,9 @@ internal static class ReplicaRequestHandler
         }
     }
 
-    /// <summary>The span of a replica, from a request until its reply: a change is synced by then.</summary>
+    /// <summary>
+    /// Wraps a receiver in a tracing span that lasts from the request to its reply, and so includes the sync.
+    /// </summary>
     private static ReplyCallback Traced(Replica replica, PeerRequest.Protocol request, IReplyReceiver receiver)
     {
         var name = NodeTraces.NameOf(request.Request);
@@ -119,7 +124,10 @@ internal static class ReplicaRequestHandler
         return new(span?.EndingWith(reply) ?? reply);
     }
 
-    /// <summary>The seal is on disk before the rows are read (rule R75). Only the first page waits for that.</summary>
+    /// <summary>
+    /// Stores a handover's seal, which is a promise for every key, and then reads a page. In the other order, an older
+    /// proposal could change a row after it was read (rule R75). Only the first page waits for a commit.
+    /// </summary>
     private static void Sealed(
         Replica replica, PeerRequest m, Request.Seal seal, Func<IAcceptorStore, PeerReply> read,
         Action<PeerReply> reply)
@@ -152,12 +160,15 @@ internal static class ReplicaRequestHandler
     {
         var page = ReplicaPage.Read(store, runs, m);
         Hint(runs, page.Keys.Select(row => new ScannedKey(row.Key, row.HasValue)));
-        // A few large histories fill a page.
+        // A few deleted keys with large histories can fill a page, so look for a run there too.
         if (m.SkipsHistories && page is { End: not null, Keys: [.., { HasValue: false } last] }) runs.Hint(last.Key);
         return page;
     }
 
-    /// <summary>After a start no run of deleted keys is known: listings show where to look for them.</summary>
+    /// <summary>
+    /// Reports consecutive deleted keys in a page as candidates for a run that scans can skip. That is how runs are
+    /// found again after a restart.
+    /// </summary>
     private static void Hint(DeletedRuns runs, IEnumerable<ScannedKey> rows)
     {
         var deleted = 0;
@@ -166,7 +177,9 @@ internal static class ReplicaRequestHandler
                 runs.Hint(row.Key);
     }
 
-    /// <summary>System keys are hidden from a scan, unless it asks for nothing else (rule R51).</summary>
+    /// <summary>
+    /// Reads a page of keys. System keys are left out, unless the prefix selects only system keys (rule R51).
+    /// </summary>
     private static IReadOnlyList<Key> Scan(IAcceptorStore store, PeerRequest.Scan m)
     {
         var page = store.Scan(m.Prefix, m.After, m.Limit);
@@ -184,14 +197,17 @@ internal static class ReplicaRequestHandler
     private static PeerReply Page(Replica replica, PeerRequest request, Func<IAcceptorStore, PeerReply> read)
     {
         var page = replica.TryRead(read) ?? new PeerReply.Unreachable("The replica has stopped.");
+
+        // Checked after the read, because the voters may change during it. The sender would then count the page toward
+        // a majority of the wrong voters (rule R45).
         return replica.Store.ConfigurationEpoch == request.ConfigurationEpoch
             ? page
             : new PeerReply.Unreachable("The replica is in another configuration of the cluster.");
     }
 
     /// <summary>
-    /// What was examined of the peers is read first, so that the copies cover at least that much (rule R53). The clear
-    /// epoch must not move meanwhile.
+    /// Reads this replica's state of some keys, for a comparison of replicas. The catch-up positions are read first, so
+    /// that the rows are at least that recent (rule R53). Starts over if a clear happens meanwhile.
     /// </summary>
     private static PeerReply.Copies Copies(IAcceptorStore store, IReadOnlyList<Key> keys)
     {

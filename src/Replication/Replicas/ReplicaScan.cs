@@ -7,22 +7,28 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>What one replica contributes to a listing. No answer contains a value.</summary>
+/// <summary>The scans with which a replica answers listings and counts. No answer contains a value.</summary>
 internal static class ReplicaScan
 {
-    /// <summary>Seeks in one answer: a range may alternate between runs and gaps without any row.</summary>
+    /// <summary>
+    /// The most seeks for one answer. Without a limit, a scan could skip many runs of deleted keys without ever filling
+    /// its page.
+    /// </summary>
     private const int MaxSeeks = 512;
 
-    /// <summary>Pages end early where they pass many runs.</summary>
+    /// <summary>
+    /// The most pages that one count reads. A page may have few keys if it skips many runs of deleted ones.
+    /// </summary>
     private const int MaxCountedPages = 32;
 
     /// <summary>The rows in a span that may have a value, without runs of deleted keys (rule R63).</summary>
-    /// <param name="mostRows">With and without a value.</param>
+    /// <param name="mostRows">The most rows to return, including those without a value.</param>
     public static PeerReply.Rows Rows(
         IAcceptorStore store, DeletedRuns runs, PeerRequest.Rows request, int mostRows = Limits.PageKeys)
     {
         var (rest, descending, showsSystem) = request.Keys;
-        var (rows, values) = (new List<ScannedKey>(), 0);
+        var rows = new List<ScannedKey>();
+        var values = 0;
         for (var seeks = 0; seeks < MaxSeeks && rows.Count < mostRows && values < request.Values; seeks++)
         {
             var gap = runs.FirstGap(rest, descending, request.SkipsHistories);
@@ -47,14 +53,19 @@ internal static class ReplicaScan
         PeerReply.Rows Answer(string? end) => new(store.State.Epoch, rows, end);
     }
 
-    /// <summary>Replicas with the same values stop at the same key, unless one has many other rows.</summary>
+    /// <summary>
+    /// Counts and hashes the next keys that have a value. Replicas with the same values stop at the same key, unless
+    /// one has many other rows.
+    /// </summary>
     /// <param name="scan">Answers as <see cref="Rows"/> does.</param>
     public static PeerReply.Count Count(Func<PeerRequest.Rows, PeerReply.Rows> scan, PeerRequest.Count request)
     {
         var (keys, most) = request;
-        var (names, others) = (new ByteWriter(64 * 1024), new List<ScannedKey>());
+        var names = new ByteWriter(64 * 1024);
+        var others = new List<ScannedKey>();
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var (values, last) = (0, (string?)null);
+        var values = 0;
+        string? last = null;
         for (var pages = 1; ; pages++)
         {
             var page = scan(new(keys, Math.Min(Limits.PageKeys, most - values)) { SkipsHistories = true });
@@ -62,9 +73,16 @@ internal static class ReplicaScan
             names.Clear();
             foreach (var row in page.Keys)
             {
-                if (row.HasValue) (values, last) = (values + 1, row.Key.Text);
-                if (row.HasValue) names.Text(row.Key.Text);
-                else others.Add(row);
+                if (row.HasValue)
+                {
+                    values++;
+                    last = row.Key.Text;
+                    names.Text(row.Key.Text);
+                }
+                else
+                {
+                    others.Add(row);
+                }
                 if (others.Count < Limits.PageKeys) continue;
                 end = KeySpan.Above(row.Key.Text);
                 break;
@@ -79,11 +97,15 @@ internal static class ReplicaScan
         }
     }
 
-    /// <summary>That of the whole store, less the rows before and after the span if each side fits a page.</summary>
+    /// <summary>
+    /// Computes the key counts and hashes of a span, by subtracting the rows outside it from the totals of the store.
+    /// The reply has no result if the rows on either side exceed a page.
+    /// </summary>
     public static PeerReply.Census Census(IAcceptorStore store, KeySpan span)
     {
         using var snapshot = store.Snapshot();
-        var (epoch, outside) = (snapshot.State.Epoch, default(KeyCensus));
+        var epoch = snapshot.State.Epoch;
+        var outside = default(KeyCensus);
         foreach (var side in (KeySpan[])[new("", span.From), span.To is null ? KeySpan.None : new(span.To, null)])
         {
             var keys = new KeySelection(side, Descending: false, ShowsSystem: false);
@@ -97,13 +119,16 @@ internal static class ReplicaScan
         return new(epoch, snapshot.TryGetCensus() is { } all ? (all - outside) with { Heads = 0 } : null);
     }
 
-    /// <summary>What a read of each key would answer, without the entries. The clear epoch must not move.</summary>
+    /// <summary>
+    /// Reads each key's accepted ballot, and whether it has a value. Starts over if a clear happens meanwhile.
+    /// </summary>
     public static PeerReply.Ballots Ballots(IAcceptorStore store, IReadOnlyList<Key> keys)
     {
         while (true)
         {
             var epoch = store.State.Epoch;
-            var (held, hasMoved) = (new HeldBallot[keys.Count], false);
+            var held = new HeldBallot[keys.Count];
+            var hasMoved = false;
             HashSet<Key>? onlyHistories = null;
             for (var i = 0; i < held.Length; i++)
             {
@@ -116,7 +141,10 @@ internal static class ReplicaScan
         }
     }
 
-    /// <summary>Applications may have millions of keys, which a listing of other keys passes in one step.</summary>
+    /// <summary>
+    /// The part of a span that remains after a key. Hidden keys of applications are skipped in one step, because there
+    /// may be millions.
+    /// </summary>
     private static KeySpan Beyond(Key last, KeySpan rest, KeySelection keys)
     {
         if (keys.ShowsSystem || !last.IsOfApplication) return rest.After(last.Text, keys.Descending);

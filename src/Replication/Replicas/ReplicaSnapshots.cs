@@ -3,10 +3,12 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>The snapshots that a replica keeps for backups, by the ids of their cuts. Any thread.</summary>
+/// <summary>The snapshots that a replica keeps for backups in progress, by id. Thread-safe.</summary>
 internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
 {
-    /// <summary>Each keeps files on the disk; none keeps anything else in memory.</summary>
+    /// <summary>
+    /// The most snapshots at a time. Each keeps files on the disk from being deleted, but holds no data in memory.
+    /// </summary>
     internal const int MaxKept = 16;
 
     /// <summary>
@@ -29,6 +31,7 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
         $"{replica.Node} no longer has the snapshot: it was restarted, needed the space on its disk, or was not asked "
         + $"for {MaxIdle} s.");
 
+    /// <summary>Takes a snapshot of the store, and keeps it under the request's id.</summary>
     /// <returns>Why no snapshot was taken; null if one was.</returns>
     public string? Take(PeerRequest.Cut cut)
     {
@@ -49,7 +52,9 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     public PeerReply Read(PeerRequest.Block request) => Read(request.Snapshot, (snapshot, isBusy) =>
         new SnapshotBlock(snapshot, request).Read() with { IsBusy = isBusy });
 
-    /// <param name="read">Also learns whether the replica has served clients since the last read.</param>
+    /// <param name="read">
+    /// Reads the snapshot. Its second argument is whether the replica has served requests since the last read.
+    /// </param>
     private PeerReply Read(long id, Func<IStoreSnapshot, bool, PeerReply> read)
     {
         Kept? kept;
@@ -58,10 +63,13 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
         {
             if (!_kept.TryGetValue(id, out kept)) return Lost;
             isBusy = kept.Requests != replica.Requests;
-            (kept.Requests, kept.Idle) = (replica.Requests, 0);
+            kept.Requests = replica.Requests;
+            kept.Idle = 0;
         }
         if (kept.Snapshot.IsSpaceNeeded) Release(id);
         var page = replica.TryRead(_ => read(kept.Snapshot, isBusy));
+
+        // A snapshot that was closed during the read may have returned too few rows (rule R84).
         return page is not null && kept.Snapshot.IsOpen ? page : Lost;
     }
 
@@ -72,7 +80,7 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
         kept?.Snapshot.Dispose();
     }
 
-    /// <summary>Called once a second: drops what is unused, or takes space that is needed.</summary>
+    /// <summary>Releases snapshots that are idle, or whose disk space is needed. Called once a second.</summary>
     public void Tick()
     {
         foreach (var (id, kept) in All())
@@ -92,12 +100,12 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
 
     private sealed class Kept(IStoreSnapshot snapshot, int requests)
     {
-        /// <summary>Seconds since it was last read.</summary>
+        /// <summary>Seconds since the snapshot was last read.</summary>
         public int Idle;
 
         public IStoreSnapshot Snapshot => snapshot;
 
-        /// <summary><see cref="Replica.Requests"/> when it was last read.</summary>
+        /// <summary>The value of <see cref="Replica.Requests"/> when the snapshot was last read.</summary>
         public int Requests { get; set; } = requests;
     }
 }

@@ -11,10 +11,12 @@ namespace OrleansKv.Replication.Replicas;
 internal sealed class RowFetcher(
     IAcceptorStore store, Action<Exception> fail, TimeProvider time, Action<Action> offload)
 {
-    /// <summary>Fetches at a time. On a network disk with reads of 4 ms, that is 8,000 a second.</summary>
+    /// <summary>
+    /// The most fetches that run in parallel. On a network disk with reads of 4 ms, that is 8,000 a second.
+    /// </summary>
     private const int Parallel = 32;
 
-    /// <summary>By this time, the operation that needed the row has usually given up.</summary>
+    /// <summary>The time limit of a fetch. By then, the operation that needed the row has usually given up.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     public DiskReads Reads { get; } = new(Parallel, Timeout, time, offload);
@@ -35,6 +37,7 @@ internal sealed class RowFetcher(
         }
     }
 
+    /// <summary>Loads a key's row into memory on another thread.</summary>
     /// <param name="done">Called exactly once, on any thread; with false if the disk did not deliver in time.</param>
     public void Fetch(Key key, Action<bool> done) => Reads.Run(answer => answer(TryFetch(key)), false, done);
 

@@ -21,7 +21,9 @@ internal sealed class SnapshotBlock(IRows snapshot, PeerRequest.Block request)
     private string? _end;
     private long _highest;
 
-    /// <summary>The rows with an entry of the clear epoch, and the others.</summary>
+    /// <summary>
+    /// How much has been read: of rows with an entry in the current clear epoch, and of all other rows.
+    /// </summary>
     private (int Rows, int Bytes) _current, _others;
 
     public PeerReply.Block Read()
@@ -31,10 +33,13 @@ internal sealed class SnapshotBlock(IRows snapshot, PeerRequest.Block request)
         return new(_state.Epoch, hash, _end, Math.Max(_highest, _state.Floor.Revision)) { Records = _records };
     }
 
-    /// <summary>Snapshots with the same entries stop at the same key, unless one has many other rows.</summary>
+    /// <summary>
+    /// Adds a row to the block, and returns whether to continue. Snapshots with the same entries stop at the same key,
+    /// unless one has many other rows.
+    /// </summary>
     private bool Add(RecordView row)
     {
-        // The pages that pass system keys are few, and only a merge knows which of them a backup has.
+        // Only the row-by-row merge knows which system keys belong in a backup, so leave these few pages to it.
         if (!request.Keys.ShowsSystem && row.Name.StartsWith("_/"u8)) _records = null;
         if (request.WithRecords && _records is null) return false;
         var isCurrent = !row.Accepted.IsNone && row.Epoch == row.EpochOfKey(_state.Epoch);

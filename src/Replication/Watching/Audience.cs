@@ -4,29 +4,41 @@ namespace OrleansKv.Replication.Watching;
 /// The watches that have one <see cref="Watching.Interest"/>. Those that have delivered everything sleep here until a
 /// change concerns them (rule R153). Guarded by the lock of the <see cref="ChangeFeed"/>.
 /// </summary>
-/// <param name="feedEnd">The end of the feed now. Nothing is known about the changes up to there.</param>
+/// <param name="feedEnd">
+/// The feed's current change number. The audience knows nothing about the changes up to it.
+/// </param>
 internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns turns, DeliveredValues? values)
 {
-    /// <summary>Changes that may wait to be screened. Beyond that, the watchers examine them themselves.</summary>
+    /// <summary>
+    /// The most changes that may wait for the shared read that filters out skipped puts. Beyond that, the watchers are
+    /// woken to examine them.
+    /// </summary>
     private const int MaxUnscreened = 4096;
 
     private readonly LinkedList<Sleeper> _sleepers = new();
 
-    /// <summary>Changes whose keys must be read before it is known whom they concern, oldest first.</summary>
+    /// <summary>
+    /// Changes whose keys must be read to decide which watchers to wake, oldest first. That is called screening.
+    /// </summary>
     private readonly Queue<Changed> _unscreened = new();
     private bool _isScreening;
 
     public Interest Interest => interest;
 
-    /// <summary>Null unless its watches skip renewals.</summary>
+    /// <summary>The values that these watches have delivered; null unless they skip renewals.</summary>
     public DeliveredValues? Values => values;
 
     public int Members { get; set; }
 
-    /// <summary>No change after this one, and up to <see cref="EndWithin"/>, concerns the audience.</summary>
+    /// <summary>
+    /// The number of the last change that may concern these watches. No later one does, up to <see cref="EndWithin"/>.
+    /// </summary>
     public long LastChange { get; private set; } = feedEnd;
 
-    /// <summary>The end of the feed for this audience: no position passes a change before it is screened.</summary>
+    /// <summary>
+    /// The change number up to which these watches may advance: the feed's end, or just before the first change that
+    /// has yet to be filtered.
+    /// </summary>
     public long EndWithin(long end) => _unscreened.TryPeek(out var next) ? next.Change - 1 : end;
 
     public Sleeper Sleep(Subscription subscription, long position)
@@ -36,8 +48,10 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
         return sleeper;
     }
 
-    /// <summary>Takes the feed's next change of a key that the interest covers.</summary>
-    /// <returns>Whether the caller must start screening.</returns>
+    /// <summary>
+    /// Adds a change of a watched key. It wakes the watchers, or is queued for filtering if they skip puts.
+    /// </summary>
+    /// <returns>Whether the caller must start the task that filters the queued changes.</returns>
     public bool Add(Changed changed)
     {
         _unscreened.Enqueue(changed);
@@ -51,14 +65,14 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
         return wasIdle;
     }
 
-    /// <returns>The oldest changes to screen. If there are none, the screening ends.</returns>
+    /// <returns>The oldest changes that wait to be filtered. If there are none, the filtering task must end.</returns>
     public Changed[] NextToScreen(int limit)
     {
         _isScreening = _unscreened.Count > 0 && Members > 0;
         return _isScreening ? [.. _unscreened.Take(limit)] : [];
     }
 
-    /// <summary>Shows the oldest unscreened change to the audience, and wakes those that it concerns.</summary>
+    /// <summary>Releases the oldest queued change, and wakes the watchers that must deliver it.</summary>
     /// <param name="value">The key's value, proven by a read after the change; null: none, or not known.</param>
     public void Publish(Changed changed, ValuePrint? value)
     {
@@ -75,7 +89,9 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
         foreach (var sleeper in lacking.ToList()) Wake(sleeper, changed.Change - 1);
     }
 
-    /// <summary>The feed may lack a change between these two numbers, so no watcher may skip them.</summary>
+    /// <summary>
+    /// Wakes all watchers to examine a range of change numbers themselves, because the feed may lack a change in it.
+    /// </summary>
     public void Doubt(long from, long to)
     {
         WakeAll(from);
@@ -89,7 +105,9 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
         while (_sleepers.First is { } first) Wake(first.Value, quietUpTo);
     }
 
-    /// <param name="quietUpTo">No published change up to this number has concerned a watcher that sleeps.</param>
+    /// <param name="quietUpTo">
+    /// The change number to which a woken watcher may skip, because no published change up to it concerns that watcher.
+    /// </param>
     public void Wake(Sleeper sleeper, long quietUpTo)
     {
         if (sleeper.Node.List is null) return;
@@ -110,6 +128,6 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
     }
 }
 
-/// <summary>One watch's membership of an audience.</summary>
-/// <param name="Seat">Its number in the audience's <see cref="DeliveredValues"/>, if there are any.</param>
+/// <summary>One watch's membership in the group of watches with the same prefix and filter.</summary>
+/// <param name="Seat">The watch's index in the group's <see cref="DeliveredValues"/>; 0 if it has none.</param>
 internal sealed record Subscription(Audience Audience, int Seat);

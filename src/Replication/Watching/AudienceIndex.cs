@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Finds the audiences of a key with one lookup for each length that a watched prefix has, however many watches there
-/// are. Not thread-safe.
+/// Finds the groups of watches whose prefix matches a key. That takes one lookup for each distinct prefix length,
+/// however many watches there are. Not thread-safe.
 /// </summary>
 internal sealed class AudienceIndex(WatcherTurns turns)
 {
@@ -37,8 +37,8 @@ internal sealed class AudienceIndex(WatcherTurns turns)
         if (--_lengths[prefix.Length] == 0) _lengths.Remove(prefix.Length);
     }
 
-    /// <summary>Gives a change to the audiences whose interest covers its key.</summary>
-    /// <param name="toScreen">Receives the audiences for which screening must start.</param>
+    /// <summary>Passes a change to every group of watches that covers its key.</summary>
+    /// <param name="toScreen">Receives the groups for which the caller must start filtering changes.</param>
     public void Announce(Changed changed, List<Audience> toScreen)
     {
         var key = changed.Key.Text;

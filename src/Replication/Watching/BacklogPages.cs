@@ -14,7 +14,7 @@ internal sealed class BacklogPages(IAcceptorStore store)
     /// <summary>The memory for pages: about 400,000 changes of short keys.</summary>
     private const int MaxBytes = 32 * 1024 * 1024;
 
-    /// <summary>What a change takes besides the characters of its key.</summary>
+    /// <summary>The memory of a cached change, not counting the characters of its key.</summary>
     private const int BytesPerChange = 48;
 
     /// <summary>Ticks without a reader after which the pages are released.</summary>
@@ -25,7 +25,9 @@ internal sealed class BacklogPages(IAcceptorStore store)
     private long _bytes;
     private int _unusedTicks;
 
-    /// <summary>One watcher at a time reads the disk, so those after it find its page.</summary>
+    /// <summary>
+    /// An asynchronous lock on disk reads, so that waiting watchers find the page cached instead of reading it again.
+    /// </summary>
     private readonly Channel<bool> _diskTurn = Channel.CreateBounded<bool>(1);
     private long _reads;
 
@@ -39,7 +41,7 @@ internal sealed class BacklogPages(IAcceptorStore store)
         return new(page.After(position, interest), position, page.End, IsRecent: false);
     }
 
-    /// <summary>Called once a second.</summary>
+    /// <summary>Drops the cached pages once they have been unused for a while. Called once a second.</summary>
     public void Tick()
     {
         lock (_pages)

@@ -25,19 +25,19 @@ internal sealed class ChangeFeed(
     private const int Capacity = 16_384;
 
     /// <summary>
-    /// The length of a window, in milliseconds. The feed reads each commit immediately until it has done
-    /// <see cref="WindowWork"/> in a window, and then pauses for one. So a quiet node adds no delay, and a busy one
-    /// reads a hot key only so often.
+    /// The length of the feed's rate-limiting window, in milliseconds. The feed reads each commit immediately until it
+    /// has done <see cref="WindowWork"/> in a window, and then pauses for one. So a quiet node adds no delay, and a
+    /// busy one reads a hot key only so often.
     /// </summary>
     private const int Window = 15;
 
-    /// <summary>Counted in changes.</summary>
+    /// <summary>The work that the feed may do in one window before it pauses, in units of one change.</summary>
     private const int WindowWork = 96;
 
-    /// <summary>A read of the store costs about as much as so many changes.</summary>
+    /// <summary>The cost of one read of the store, in units of one change.</summary>
     private const int ReadWork = 3;
 
-    /// <summary>Waking so many watchers costs about as much as one change.</summary>
+    /// <summary>The number of woken watchers that cost about as much as one change.</summary>
     private const int WatchersPerChange = 8;
 
     private const int Page = 1000;
@@ -45,7 +45,7 @@ internal sealed class ChangeFeed(
     /// <summary>Changes in one page for a watcher.</summary>
     private const int WatcherPage = 256;
 
-    /// <summary>A sleep of at least this length may end a little late.</summary>
+    /// <summary>The sleep length from which a watcher's timeout is rounded up to a shared timer tick.</summary>
     private static readonly TimeSpan LongSleep = TimeSpan.FromSeconds(1);
 
     private readonly RecentChanges _recent = new(Capacity);
@@ -63,7 +63,9 @@ internal sealed class ChangeFeed(
 
     public int Watchers => Volatile.Read(ref _readers);
 
-    /// <summary>Watermarks begun from now on have a higher number than this.</summary>
+    /// <summary>
+    /// The number of the latest entry begun in <see cref="Watermarks"/>. All later ones have higher numbers.
+    /// </summary>
     public long WatermarkNumber
     {
         get
@@ -131,8 +133,8 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>
-    /// Where a new watch starts. The components of the peers are read first: everything they cover was examined
-    /// before the component of this node was taken.
+    /// The change numbers at which a new watch starts, one for each node. The peers' numbers are read first, so that
+    /// this node's number includes everything that they cover.
     /// </summary>
     public VersionVector Now()
     {
@@ -194,7 +196,7 @@ internal sealed class ChangeFeed(
         }
     }
 
-    /// <summary>Wakes every watcher that sleeps, for news that the feed does not have.</summary>
+    /// <summary>Wakes all sleeping watchers, so that they look for changes that this replica has not stored.</summary>
     public void WakeAll()
     {
         lock (_gate)
@@ -202,7 +204,9 @@ internal sealed class ChangeFeed(
                 audience.WakeAll(_end);
     }
 
-    /// <summary>The newest watermark that a watcher has reached.</summary>
+    /// <summary>
+    /// The peers' change numbers that a watcher has covered by reaching a position in this feed; null if unknown.
+    /// </summary>
     /// <param name="after">Only watermarks with a higher number are valid for the watcher.</param>
     public VersionVector? ReachedBy(long position, long after)
     {
@@ -221,6 +225,7 @@ internal sealed class ChangeFeed(
         }
     }
 
+    /// <summary>Registers a watcher as sleeping until a change concerns it.</summary>
     /// <returns>Null if the watcher has something to do.</returns>
     private Audience.Sleeper? TrySleep(Subscription subscription, long position, long epoch)
     {
@@ -235,7 +240,7 @@ internal sealed class ChangeFeed(
         lock (_gate) sleeper.Subscription.Audience.Wake(sleeper, _end);
     }
 
-    /// <summary>Called on the thread of the writer.</summary>
+    /// <summary>Wakes the feed's loop after a commit. Called on the writer thread.</summary>
     private void Wake(StoreBatch committed) => _wake.Writer.TryWrite(true);
 
     /// <summary>Reads the store to its end. A watermark is set only if nothing was stored meanwhile.</summary>

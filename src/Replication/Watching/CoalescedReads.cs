@@ -33,7 +33,9 @@ internal sealed class CoalescedReads(
     private long _keptBytes;
     private long _ticket;
 
-    /// <summary>A read with a higher ticket starts after now.</summary>
+    /// <summary>
+    /// The sequence number of the latest read. Any read with a higher ticket starts after this moment.
+    /// </summary>
     public long Ticket
     {
         get
@@ -42,6 +44,7 @@ internal sealed class CoalescedReads(
         }
     }
 
+    /// <summary>Reads a key's chosen entry, sharing another watcher's read if that started late enough.</summary>
     /// <param name="change">The read must start after the replica assigned this change number.</param>
     /// <param name="ticket">The read must start after this ticket was issued; -1: at any time.</param>
     public async ValueTask<Entry?> ReadAsync(
@@ -51,6 +54,8 @@ internal sealed class CoalescedReads(
         {
             var slot = SlotOf(key, change, ticket);
             var entry = await slot.Read.WaitAsync(cancellation);
+
+            // A read that started too early may miss the change, or return an older entry than the client has seen.
             if (slot.StartedAt >= change && slot.Ticket > ticket) return entry;
         }
     }
@@ -144,8 +149,8 @@ internal sealed class CoalescedReads(
 internal sealed class SettlingReader(QuorumOperations store, Replica replica, ClusterContext cluster)
 {
     /// <summary>
-    /// Between two quorum reads, in milliseconds: usually an accept is in flight and arrives meanwhile. On a fast
-    /// disk that takes less than the shortest pause of a timer.
+    /// The pauses between quorum reads of an undecided key, in milliseconds. The first ones are zero: usually an accept
+    /// is in flight, and on a fast disk it lands sooner than any timer could fire.
     /// </summary>
     private static readonly int[] Pauses = [0, 0, 0, 3, 6, 12, 25, 50];
 
@@ -164,7 +169,7 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
                     return read.Entry;
                 await PauseAsync(pause, cancellation);
             }
-            // A proposal was interrupted. Proposing the identity decides it.
+            // A proposal was interrupted. Proposing the key's current entry again decides it.
             if (await store.ReadEntryByProposingAsync(key) is { } written) return written.Entry;
             await PauseAsync(LongPause, cancellation);
         }
@@ -194,8 +199,8 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
     }
 
     /// <summary>
-    /// A held entry with a higher revision than the chosen one may still be chosen, and then no watcher would see it,
-    /// since its change number has passed. One at or below the revision of the chosen entry is settled.
+    /// Whether a read has accounted for the entry that this replica holds. A local entry with a higher revision than
+    /// the chosen one may still be chosen later, when watchers have already passed its change number.
     /// </summary>
     private bool IsSettled(Key key, Entry? chosen, Entry? held) =>
         held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch) || chosen?.Revision >= held.Revision;

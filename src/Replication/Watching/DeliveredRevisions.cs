@@ -11,6 +11,7 @@ internal sealed class DeliveredRevisions
     private readonly Dictionary<Key, long> _revisions = [];
     private readonly Queue<Key> _order = new();
 
+    /// <summary>Records that a revision of a key is being delivered.</summary>
     /// <returns>False when this revision, or a later one, was delivered before.</returns>
     public bool TryAdd(Key key, long revision)
     {

@@ -11,13 +11,15 @@ namespace OrleansKv.Replication.Watching;
 /// </summary>
 internal sealed class DeliveredValues(DeliveredValues.Budget budget)
 {
-    /// <summary>Keys of one audience, so that a watch of a huge prefix leaves memory for the others.</summary>
+    /// <summary>
+    /// The most keys tracked for one group of watches, so that a huge prefix leaves memory for the others.
+    /// </summary>
     private const int MaxKeys = 65_536;
 
     /// <summary>The memory for all audiences of a node. Renewals of keys that do not fit are delivered.</summary>
     private const int MaxBytes = 64 * 1024 * 1024;
 
-    /// <summary>What a key takes besides its texts and its bits.</summary>
+    /// <summary>The memory of a tracked key, not counting its strings and its bit for each watch.</summary>
     private const int BytesPerKey = 256;
 
     private readonly Lock _gate = new();
@@ -25,7 +27,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
     private readonly Stack<int> _freeSeats = new();
     private int _seats;
 
-    /// <returns>The seat of a new watch, which holds no value.</returns>
+    /// <returns>The bit index for a new watch, which has delivered no value yet.</returns>
     public int Join()
     {
         lock (_gate) return _freeSeats.TryPop(out var seat) ? seat : _seats++;

@@ -5,7 +5,9 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>Delivers the changes of this node's replica to one watch.</summary>
 internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
 {
-    /// <summary>Reads started ahead of the next event.</summary>
+    /// <summary>
+    /// The initial number of keys that are read ahead of the next event, which also applies after a large entry.
+    /// </summary>
     public const int ReadAhead = 16;
 
     /// <summary>
@@ -15,15 +17,18 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
     public const int MaxReadAhead = 64;
     public const int SmallEntry = 16 * 1024;
 
-    /// <summary>The last changes of a replica that a new watch settles: more than are ever in flight.</summary>
+    /// <summary>
+    /// How many of a replica's latest changes a new watch checks for undecided writes. That is more than are ever in
+    /// flight.
+    /// </summary>
     public const int Newest = 512;
 
     private int _readAhead = ReadAhead;
 
     /// <summary>
-    /// Settles the newest entries. Otherwise a client that reads the store after Ready could see the old entry of a
-    /// key, and never receive the new one; and a snapshot could leave out a new key that only this replica has accepted
-    /// so far, because it is made of the keys of any majority.
+    /// Waits until each of this replica's newest entries is chosen, or can no longer be. Otherwise a client that reads
+    /// the store after Ready could see the old entry of a key, and never receive the new one; and a snapshot could
+    /// leave out a new key that only this replica has accepted so far, because it is made of the keys of any majority.
     /// </summary>
     public async Task SettleNewestAsync(CancellationToken cancellation)
     {
@@ -35,7 +40,7 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
             foreach (var (change, key) in chunk)
             {
                 var entry = await context.ReadAsync(key, change, -1, cancellation);
-                // A snapshot has yet to deliver it.
+                // The watch begins after this revision, unless a snapshot has yet to deliver it.
                 if (entry is not null && cursor.Token.After is null) cursor.Skip(key, entry.Revision);
             }
         }
@@ -62,6 +67,9 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
         var page = await context.Feed.NextAsync(cursor.Subscription, cursor.Position, epoch, patience, cancellation);
         cursor.NotePage(page.IsRecent);
         if (page.Start > cursor.Position) cursor.Advance(page.Start);
+
+        // An erased tombstone is missing from the page, so the client would never learn of that deletion. The check
+        // follows the read, because the erasure may happen during it (rule R154).
         if (MayHaveMissed(cursor.Position)) yield break;
         var wanted = page.Changes;
         var started = 0;

@@ -12,7 +12,9 @@ internal sealed record Interest(string Prefix, SkippedPuts Skipped)
         _ => SkippedPuts.None,
     });
 
-    /// <summary>System keys are hidden (rule R51), except from the application that they belong to.</summary>
+    /// <summary>
+    /// Whether a key is watched. System keys are hidden (rule R51), except from the application that they belong to.
+    /// </summary>
     public bool Covers(Key key) =>
         key.Text.StartsWith(Prefix, StringComparison.Ordinal) && (IsOfApplication || !key.IsSystem);
 }

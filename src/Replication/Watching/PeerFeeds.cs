@@ -21,7 +21,9 @@ internal sealed class PeerFeeds(
     /// <summary>Cached pages, first in, first out; a watcher that is further behind asks again.</summary>
     private const int MaxPages = 64;
 
-    /// <summary>Requests at a time: few enough that their pages are cached until the watchers look.</summary>
+    /// <summary>
+    /// The most concurrent requests to peers: few enough that their pages stay cached until the watchers poll again.
+    /// </summary>
     private const int MaxRequests = MaxPages / 4;
 
     private readonly Lock _gate = new();
@@ -33,7 +35,10 @@ internal sealed class PeerFeeds(
         ? []
         : [.. cluster.Replicas.Links.Skip(1).Where(link => link is { IsVoting: true, IsFilling: false })];
 
-    /// <summary>Never waits, so a silent peer does not delay the changes of the others.</summary>
+    /// <summary>
+    /// Returns a cached page of a peer's changes. It never waits, so a silent peer does not delay the changes of the
+    /// others.
+    /// </summary>
     /// <returns>A page that reaches beyond the token. If null, one is requested: try again after a pause.</returns>
     public PeerPage? Poll(IReplicaLink peer, WatchToken token)
     {
@@ -50,6 +55,7 @@ internal sealed class PeerFeeds(
             && page.Since <= position && position < page.End;
     }
 
+    /// <summary>Requests a page of a peer's changes after a change number.</summary>
     /// <returns>Null if the peer has stored nothing since, or does not answer.</returns>
     public async Task<PeerPage?> ReadAsync(IReplicaLink peer, long since, long configuration)
     {
@@ -59,7 +65,10 @@ internal sealed class PeerFeeds(
             : null;
     }
 
-    /// <returns>A ticket: reads after it show this change or a later one, unless it can no longer be chosen.</returns>
+    /// <returns>
+    /// A ticket of <see cref="CoalescedReads"/>. Later reads show this change or a newer one, unless it can no longer
+    /// be chosen.
+    /// </returns>
     public Task<long> SettleAsync(PeerPage page, ChangedKey changed)
     {
         return page.Settled.GetOrAdd(changed.Change, _ => RunAsync());

@@ -7,13 +7,16 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>Delivers the changes of the peers to one watch, while this node's replica is full (rule R142).</summary>
 internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, FeedFollower feed)
 {
-    /// <summary>The rate at which the watchers of a node return from their rest to poll the peers.</summary>
+    /// <summary>
+    /// The rate at which a node's idle watchers poll the peers. It determines how long each one pauses.
+    /// </summary>
     private const int WatchersPerMillisecond = 4;
 
     private bool _mayRest;
 
     /// <summary>
-    /// The catch-up of a full replica stands still, so a new watch would repeat all changes since the disk filled up.
+    /// Moves a new watch to the latest change of each peer. A full replica's catch-up positions stand still, so the
+    /// watch would otherwise repeat all changes since the disk filled up.
     /// </summary>
     public async Task SkipToNewestAsync(CancellationToken cancellation)
     {
@@ -49,8 +52,8 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
     }
 
     /// <summary>
-    /// The more watchers there are, the longer each rests. Every other pause is short, so that the page which the
-    /// watcher has just requested is still cached when it looks again.
+    /// Pauses between polls, for longer the more watchers there are. Every other pause is short, so that the page that
+    /// was just requested is still cached at the next poll.
     /// </summary>
     private Task PauseAsync(CancellationToken cancellation)
     {
@@ -61,15 +64,16 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
     }
 
     /// <summary>
-    /// A peer does not say which deletions it has erased. But this replica has stored each of them (rule R28), so its
-    /// own changes come first wherever one may be missing.
+    /// Delivers changes from a page of a peer. A peer does not say which deletions it has erased. But this replica has
+    /// stored each of them (rule R28), so its own changes come first wherever one may be missing.
     /// </summary>
     private async IAsyncEnumerable<WatchEvent> DeliverAsync(
         PeerPage page, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await foreach (var own in feed.UpToAsync(page.OwnChange, cancellation)) yield return own;
         if (cursor.ResyncReason is not null) yield break;
-        // All peers name the same keys: in short turns, a repetition comes while the key is still remembered.
+        // All peers report the same keys. Taking only a few from each lets the watch recognize duplicates while it
+        // still remembers them.
         var wanted = WantedIn(page).Take(FeedFollower.MaxReadAhead).ToArray();
         foreach (var chunk in wanted.Chunk(FeedFollower.ReadAhead))
         {
@@ -96,7 +100,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
         changed.Change > cursor.Token.Positions[page.Peer.Node] && !changed.Accepted.IsNone
         && cursor.Interest.Covers(changed.Key));
 
-    /// <returns>The ticket after which their keys may be read.</returns>
+    /// <returns>The read ticket after which reads of these keys reflect the changes.</returns>
     private async Task<long> SettleAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)
     {
         var settling = Task.WhenAll(changes.Select(changed => context.Peers.SettleAsync(page, changed)));

@@ -11,7 +11,10 @@ namespace OrleansKv.Replication.Watching;
 /// </summary>
 internal sealed class RevisionTrail
 {
-    /// <summary>Keys in each of two generations, of about 40 bytes each: the older one is dropped as a whole.</summary>
+    /// <summary>
+    /// The keys remembered in each of two generations, at about 40 bytes each. When the newer one is full, the older
+    /// one is dropped.
+    /// </summary>
     internal const int Generation = 4096;
 
     /// <summary>The revision that was delivered last, by the hash of its key.</summary>
@@ -24,13 +27,18 @@ internal sealed class RevisionTrail
         foreach (var (key, revision) in start.Marks) _recent[key] = revision;
     }
 
-    /// <summary>What the token of the last event has to carry.</summary>
+    /// <summary>The state that an event's token carries, so that the watch can resume after that event.</summary>
     public TrailPosition Position { get; private set; }
 
-    /// <summary>The revisions up to this one were chosen before the watch began.</summary>
+    /// <summary>
+    /// Marks a key's revisions up to this one as delivered, because they were chosen before the watch began.
+    /// </summary>
     public void Skip(Key key, long revision) => Mark(HashOf(key), revision);
 
-    /// <summary>Events without a token, oldest first. <see cref="Position"/> moves as they are enumerated.</summary>
+    /// <summary>
+    /// The events for an entry's undelivered revisions, oldest first and without tokens. <see cref="Position"/>
+    /// advances as they are enumerated.
+    /// </summary>
     /// <param name="history">What a reader may see of the entry.</param>
     public IEnumerable<WatchEvent> EventsOf(Key key, Entry entry, EntryHistory history)
     {
@@ -63,8 +71,9 @@ internal sealed class RevisionTrail
     }
 
     /// <summary>
-    /// A restored revision keeps its old time (rule R138), so only its id shows that it was written during the watch.
-    /// If the id is gone, a revision counts as restored unless its number follows that of its predecessor.
+    /// The key's last revision from before the watch began; 0 if there is none. A restored revision keeps its old time
+    /// (rule R138), so only its operation id shows that it was written during the watch. If the id is gone, a revision
+    /// counts as restored unless its number follows its predecessor's.
     /// </summary>
     private long LastBeforeWatch(Entry entry, EntryHistory history)
     {
@@ -79,7 +88,10 @@ internal sealed class RevisionTrail
         bool IsOld(RevisionStamp stamp) => stamp.Time < Position.From;
     }
 
-    /// <summary>Finds a change during the watch that the ids have, and a restored history lacks.</summary>
+    /// <summary>
+    /// Finds a change made during the watch that the entry's operation ids record, but that a restore has removed from
+    /// its history.
+    /// </summary>
     /// <returns>Its revision; 0: there is none.</returns>
     private long LastChangeBetween(Entry entry, long after, long before) => before <= after + 1
         ? 0
@@ -93,7 +105,9 @@ internal sealed class RevisionTrail
         Position = Position.With(key, revision);
     }
 
-    /// <summary>The same at every node. No client can find two keys with one hash by chance.</summary>
+    /// <summary>
+    /// A hash of the key that is the same at every node, and long enough to make accidental collisions negligible.
+    /// </summary>
     private static ulong HashOf(Key key) =>
         BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(key.Text)));
 

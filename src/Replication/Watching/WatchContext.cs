@@ -12,7 +12,9 @@ internal sealed record WatchContext(
 {
     public IAcceptorStore Store => Replica.Store;
 
-    /// <summary>Pages of snapshots that are being read. Each may hold a large entry until a peer confirms it.</summary>
+    /// <summary>
+    /// Limits how many snapshot pages are read concurrently. Each may hold a large entry until a peer confirms it.
+    /// </summary>
     public SemaphoreSlim Pages { get; } = new(32);
 
     /// <summary>Reads a key. Thousands may wait for the same read, so they continue in turns (rule R155).</summary>

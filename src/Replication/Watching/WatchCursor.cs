@@ -4,16 +4,16 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Watching;
 
-/// <summary>What the client of one watch has received. Every event is made here, with the token after it.</summary>
+/// <summary>Tracks what one watch has delivered, and creates each event with the token that resumes after it.</summary>
 internal sealed class WatchCursor
 {
     private readonly WatchContext _context;
     private readonly DeliveredRevisions _delivered = new();
 
-    /// <summary>Null in an ordinary watch.</summary>
+    /// <summary>Tracks the delivered revisions of a watch of histories; null in an ordinary watch.</summary>
     private RevisionTrail? _trail;
 
-    /// <summary>The steps back of the store's time before the trail began.</summary>
+    /// <summary>How many times the store's time had jumped backward at the start or the last resync.</summary>
     private int _stepsBack;
 
     /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
@@ -50,7 +50,8 @@ internal sealed class WatchCursor
     }
 
     /// <summary>
-    /// Reads up to this ticket may be older than what the client has received: from another node, or from a page.
+    /// The ticket of the last shared read that this watch must not use. Such reads may be older than what its client
+    /// has received from another node or a snapshot page.
     /// </summary>
     public long StaleUpTo { get; set; }
 
@@ -61,14 +62,19 @@ internal sealed class WatchCursor
 
     private ClusterContext Cluster => _context.Cluster;
 
-    /// <summary>Whether new revisions may look older than this watch of histories, and be skipped (R152).</summary>
+    /// <summary>
+    /// Whether the clocks were set back during a watch of histories. New revisions could then look older than the
+    /// watch, and be skipped (rule R152).
+    /// </summary>
     private bool SpansAStepBack => _trail is not null && (_stepsBack != Cluster.Steps.StepsBack
         || FutureTimes.IsAhead(_trail.Position.From, Cluster.StoreTime.Median.Latest));
 
-    /// <summary>Null unless the watch skips renewals.</summary>
+    /// <summary>
+    /// The values that were delivered, by which renewals are recognized; null unless the watch skips renewals.
+    /// </summary>
     private DeliveredValues? Values => Subscription.Audience.Values;
 
-    /// <summary>A watch of histories begins after this revision.</summary>
+    /// <summary>Makes a watch of histories begin after this revision of the key.</summary>
     public void Skip(Key key, long revision) => _trail?.Skip(key, revision);
 
     /// <summary>Notes whether the last page came from the recent changes of the feed, or the watch is behind.</summary>
@@ -106,7 +112,7 @@ internal sealed class WatchCursor
     /// The events of an entry in a watch of histories. Their tokens have not passed the key, so a watch that resumes
     /// between them reads it again (rule R139).
     /// </summary>
-    /// <param name="after">The key of the snapshot before this one.</param>
+    /// <param name="after">The previous key of the snapshot in progress; null outside a snapshot.</param>
     public IEnumerable<WatchEvent> RevisionsOf(Key key, Entry? entry, string? after)
     {
         if (_trail is null || entry is null || entry.Epoch < ClearEpochs.Of(key, Token.Epoch)) return [];
@@ -118,7 +124,7 @@ internal sealed class WatchCursor
 
     private RevisionTrail TrailFromNow() => new(new(Cluster.StoreTime.Median.Earliest, []));
 
-    /// <summary>Everything up to this change number has been delivered.</summary>
+    /// <summary>Records that this replica's changes up to the given number have been delivered.</summary>
     public void Advance(long change)
     {
         var positions = Token.Positions;
@@ -127,7 +133,7 @@ internal sealed class WatchCursor
         if (!ReferenceEquals(positions, Token.Positions)) Token = Token with { Positions = positions };
     }
 
-    /// <summary>Everything that the peer has stored up to this change number has been delivered.</summary>
+    /// <summary>Records that a peer's changes up to the given number have been delivered.</summary>
     public void Advance(IReplicaLink peer, long change)
     {
         if (change > Token.Positions[peer.Node])
@@ -139,6 +145,8 @@ internal sealed class WatchCursor
     {
         // No clear concerns the keys of an application (rule R61).
         if (epoch <= Token.Epoch || Interest.IsOfApplication) return null;
+
+        // Until a majority has stored the clear, a read could still return keys that the watch reported as gone.
         while (!await Majority.InstallAsync(Cluster, epoch)) await _context.PauseAsync(cancellation);
         Token = Token with { Epoch = epoch };
         Values?.Forget(Subscription.Seat);

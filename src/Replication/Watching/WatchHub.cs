@@ -10,7 +10,10 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>The watches of a node, based on its own replica.</summary>
 public sealed class WatchHub : IWatchable, IDisposable
 {
-    /// <summary>Ticks for which a node may be stalled before its watches end. A shorter stall delays them.</summary>
+    /// <summary>
+    /// Seconds for which a node may lack a majority, or its disk may hang, before its watches end. A shorter stall only
+    /// delays events.
+    /// </summary>
     private const int Patience = 3;
 
     private readonly Replica _replica;

@@ -57,7 +57,8 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
             }
             if (page.Rest is not { } more) break;
             rest = more;
-            // One page of them: a client that is slower than the writes must reach the end of the snapshot, too.
+            // Deliver only one page of changes, so that even a client that is slower than the writes finishes its
+            // snapshot.
             await foreach (var change in feed.NextAsync(TimeSpan.Zero, cancellation)) yield return change;
             if (cursor.ResyncReason is not null) yield break;
         }
@@ -65,8 +66,9 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     }
 
     /// <summary>
-    /// A snapshot has every acknowledged write, so it waits for one that a transaction has committed and not yet
-    /// released. Taken from the record, the write could be followed by the older entry that the feed still has.
+    /// Returns the entry of a locked key for the snapshot. If the transaction has committed a write, this waits for the
+    /// lock's release, since a snapshot includes every acknowledged write. Taking the write from the commit record
+    /// instead could deliver it before an older entry that the feed still has.
     /// </summary>
     private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
     {

@@ -19,7 +19,10 @@ internal sealed record WatchToken(
     /// <summary>The longest text that can be a token: more than a token with the longest key needs.</summary>
     private const int LongestText = 3 * Limits.KeyBytes;
 
-    /// <summary>Null in the token of an ordinary watch, which older programs can read.</summary>
+    /// <summary>
+    /// The additional position of a watch of histories. Null for an ordinary watch, whose token older releases can
+    /// read.
+    /// </summary>
     public TrailPosition? Trail { get; init; }
 
     public string Encode()

@@ -6,13 +6,18 @@ namespace OrleansKv.Replication.Watching;
 /// Lets the watchers that have work continue a few at a time, in order of arrival (rule R155). Released together, ten
 /// thousand would fill the thread pool's queue, and the pings behind them would make a healthy node look lost.
 /// </summary>
-/// <remarks>A turn is never given back, so a watcher that blocks holds up no other.</remarks>
+/// <remarks>
+/// Unlike a semaphore, this does not wait for a watcher to finish, so one that blocks delays no other.
+/// </remarks>
 internal sealed class WatcherTurns
 {
     /// <summary>Watchers that are released before the node's other work runs again.</summary>
     internal const int Batch = 64;
 
-    /// <summary>A watcher waits for one turn at a time, so the limit of watches bounds this queue.</summary>
+    /// <summary>
+    /// The watchers that wait to continue. Each waits at most once at a time, so the limit on watches bounds this
+    /// queue.
+    /// </summary>
     private readonly Channel<Turn> _waiting = Channel.CreateUnbounded<Turn>();
     private long _requested;
 
@@ -26,7 +31,9 @@ internal sealed class WatcherTurns
         return turn.Task;
     }
 
-    /// <summary>Runs none of the watcher's code, so the caller may hold a lock.</summary>
+    /// <summary>
+    /// Queues a watcher to continue. It runs none of the watcher's code, so the caller may hold a lock.
+    /// </summary>
     public void Enqueue(Turn turn)
     {
         Interlocked.Increment(ref _requested);

@@ -1,16 +1,17 @@
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Watermarks of the feed: how far catch-up had examined the peers before the feed was read to its end. A watcher
-/// that has reached that end has covered that much of the peers too. Not thread-safe.
+/// Maps positions in this replica's change feed to change numbers of its peers, so that a watch can resume at another
+/// node. A watermark records how far catch-up had examined the peers before the feed was read to its end. A watcher
+/// that reaches that end has covered that much of the peers too. Not thread-safe.
 /// </summary>
 internal sealed class Watermarks
 {
     private const int Capacity = 32;
 
     /// <summary>
-    /// In milliseconds: a watermark that follows another one sooner replaces it, so that those kept reach back for
-    /// some seconds.
+    /// The spacing of kept watermarks, in milliseconds. One that comes sooner replaces the last, so that the list
+    /// reaches back several seconds.
     /// </summary>
     private const int MinInterval = 200;
 
@@ -21,7 +22,8 @@ internal sealed class Watermarks
     public long Number { get; private set; }
 
     /// <summary>
-    /// Called before the progress is taken. It may be that of other disks than a watch that opens later knows.
+    /// Numbers a new watermark, before the catch-up progress is read. A watch that opens later ignores it, because it
+    /// may describe disks that were replaced since.
     /// </summary>
     public long Begin() => ++Number;
 

@@ -100,7 +100,7 @@ internal static class HistoryMutants
         Full("a stalled node keeps its watches", "AWatchEndsWithoutAMajority",
             new(typeof(WatchHub), "Tick", "_stalledTicks + 1", "1")),
         Full("a full replica stores every tombstone", "ATombstoneBringsNoRefusedValue",
-            new(typeof(Replication.Replicas.Replica), "AddsNoValue", "entry.IsVacant", "entry.IsTombstone")),
+            new(typeof(Replication.Replicas.FullDiskRules), "AddsNoValue", "entry.IsVacant", "entry.IsTombstone")),
         Full("a node that is down counts as full", "ADeleteKeepsItsHistoryDuringARestart",
             new(typeof(PolicyRounds), "Covered", "link.HasRoom", "link.HasRoom && link.IsReachable")),
         Full("a purge has reached every replica that answers", "APurgeNamesTheReplicasThatItMissed",

@@ -85,9 +85,9 @@ internal static class RetryMutants
             new(typeof(Forwarding), "ChangeAsync", "if (owner == cluster.Self)",
                 "if (owners.ActiveSilos.IsEmpty || owner == cluster.Self)")),
         Wrong("a full disk refuses a release", "OneFullDiskTakesARelease",
-            new(typeof(Replication.Replicas.Replica), "NeedsRoom", "row?.Entry?.Lock is not null ||", "")),
+            new(typeof(Replication.Replicas.FullDiskRules), "RefusedFrom", "row?.Entry?.Lock is not null ||", "")),
         Wrong("full disks refuse what was begun", "FullDisksFinishWhatWasBegun",
-            new(typeof(Replication.Replicas.Replica), "NeedsRoom", "|| isBegun", "")),
+            new(typeof(Replication.Replicas.FullDiskRules), "RefusedFrom", "|| isBegun", "")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit, params Edit[] more) =>

@@ -4,12 +4,12 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>The releases that the running peers have announced (rule R146).</summary>
-/// <param name="Current">0.7 or later.</param>
-/// <param name="Previous">0.6.</param>
-/// <param name="Older">Before 0.6.</param>
+/// <param name="Current">The nodes that run 0.7 or later.</param>
+/// <param name="Previous">The nodes that run 0.6.</param>
+/// <param name="Older">The nodes that run a release before 0.6.</param>
 internal sealed record PeerReleases(NodeSet Current, NodeSet Previous, NodeSet Older)
 {
-    /// <param name="program">Null: the peer is down.</param>
+    /// <param name="program">The feature levels that the peer has announced; null if it is down.</param>
     public PeerReleases With(NodeId peer, PeerProgram? program)
     {
         var one = NodeSet.Of(peer);

@@ -12,7 +12,8 @@ namespace OrleansKv.Replication.Cluster;
 internal sealed record UpgradeSurvey(NodeSet Upgraded, NodeSet Absent, NodeSet WithoutDisk)
 {
     /// <summary>
-    /// Every round needs a majority of the old voters, so an older program decides nothing once that is upgraded.
+    /// Whether the disk may be upgraded. Every round needs a majority of the old voters, so once such a majority is
+    /// upgraded, older releases can no longer decide anything.
     /// </summary>
     public bool Permits(Quorum quorum)
     {

@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The messages by which replicas are compared, as bytes.</summary>
+/// <summary>Encodes and decodes the messages that compare replicas.</summary>
 internal static class ComparisonCodec
 {
     public static void Write(ByteWriter to, PeerRequest.Digest request)
@@ -27,7 +27,9 @@ internal static class ComparisonCodec
 
     public static PeerReply.Digest ReadDigest(ref ByteReader from)
     {
-        var (epoch, end, keys) = (from.Number(), ReadBound(ref from), ListingCodec.PageLength(from.Number()));
+        var epoch = from.Number();
+        var end = ReadBound(ref from);
+        var keys = ListingCodec.PageLength(from.Number());
         return new(epoch, new(end, keys, from.UInt64(), from.Number()));
     }
 
@@ -62,7 +64,7 @@ internal static class ComparisonCodec
         return new(epoch, examined, held);
     }
 
-    /// <summary>Keys are never empty.</summary>
+    /// <summary>Reads an optional key. An empty string stands for null, since keys are never empty.</summary>
     private static string? ReadBound(ref ByteReader from) =>
         from.Text(Limits.KeyBytes) is { Length: > 0 } key ? key : null;
 }

@@ -6,13 +6,19 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Stored rows on their way to a peer. Entries have one format on disk and on the wire.</summary>
+/// <summary>
+/// Stored rows, encoded as accepts for a peer. Entries have the same format on disk and on the wire, so they are copied
+/// without decoding.
+/// </summary>
 internal sealed class EncodedAccepts : IReadOnlyCollection<Request.Accept>
 {
-    /// <summary>Pieces stay off the large object heap, where each page would bring a full collection nearer.</summary>
+    /// <summary>
+    /// The size of one buffer. It stays off the large object heap, where allocations would cause more full garbage
+    /// collections.
+    /// </summary>
     private const int PieceBytes = 64 * 1024;
 
-    /// <summary>More than a ballot and the length of a key take.</summary>
+    /// <summary>An upper bound on the encoded size of a ballot and a key's length.</summary>
     private const int HeadBytes = 40;
 
     private readonly List<ByteWriter> _pieces = [];
@@ -21,7 +27,8 @@ internal sealed class EncodedAccepts : IReadOnlyCollection<Request.Accept>
 
     public static Request.Accept ReadOne(ref ByteReader from)
     {
-        var (key, accepted) = (EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from));
+        var key = EntryCodec.ReadKey(ref from);
+        var accepted = EntryCodec.ReadBallot(ref from);
         var entry = accepted.IsNone ? throw new CodecException("A copy has no ballot.") : EntryCodec.Read(ref from);
         return new(key, entry.Epoch, accepted, entry);
     }

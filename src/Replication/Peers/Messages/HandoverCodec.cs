@@ -4,7 +4,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The messages by which voters are changed and new disks are filled, as bytes.</summary>
+/// <summary>Encodes and decodes the messages that change the voters and fill new disks.</summary>
 internal static class HandoverCodec
 {
     public static void Write(ByteWriter to, PeerReply.Entries reply)
@@ -158,7 +158,7 @@ internal static class HandoverCodec
             ? nodes
             : throw new CodecException("A set has nodes without a name.");
 
-    /// <summary>Keys are never empty.</summary>
+    /// <summary>Reads an optional key. An empty string stands for null, since keys are never empty.</summary>
     private static string? ReadKey(ref ByteReader from) =>
         from.Text(Limits.KeyBytes) is { Length: > 0 } key ? key : null;
 }

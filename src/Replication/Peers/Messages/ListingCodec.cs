@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The messages by which keys are listed, as bytes.</summary>
+/// <summary>Encodes and decodes the messages that list keys.</summary>
 internal static class ListingCodec
 {
     public static void Write(ByteWriter to, KeySelection keys)
@@ -54,7 +54,8 @@ internal static class ListingCodec
 
     public static PeerReply.Rows ReadRows(ref ByteReader from)
     {
-        var (epoch, end) = (from.Number(), ReadBound(ref from));
+        var epoch = from.Number();
+        var end = ReadBound(ref from);
         var rows = new ScannedKey[PageLength(from.Number())];
         for (var i = 0; i < rows.Length; i++) rows[i] = new(EntryCodec.ReadKey(ref from), from.Flag());
         return new(epoch, rows, end);

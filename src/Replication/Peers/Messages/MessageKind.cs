@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The first byte of a message on the peer stream. A request and its reply have the same.</summary>
+/// <summary>The first byte of a message on the peer stream. A reply usually has the same kind as its request.</summary>
 internal enum MessageKind : byte
 {
     Protocol = 1,

@@ -15,12 +15,18 @@ namespace OrleansKv.Replication.Peers;
 /// </remarks>
 internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 {
-    /// <summary>1 January 2026 in Unix milliseconds: for a node whose clock was reset.</summary>
+    /// <summary>
+    /// The earliest time that the checks assume, in case this node's clock was reset: January 1, 2026, in Unix
+    /// milliseconds.
+    /// </summary>
     private const long Earliest = 1_767_225_600_000;
 
     private const int PerMillisecond = 1000;
 
-    /// <summary>A boot number in a ballot has a configuration epoch above its 32 bits for the start (R44).</summary>
+    /// <summary>
+    /// The highest valid boot number in a ballot. Its low 32 bits count a disk's starts, and the bits above hold a
+    /// configuration epoch (rule R44).
+    /// </summary>
     internal const long LastBallotBoot = (long)Limits.LastConfiguration << 32;
 
     internal static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
@@ -46,7 +52,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         _ => null,
     });
 
-    /// <returns>The reply; one that must not be used counts as lost.</returns>
+    /// <returns>The reply itself, or an unreachable reply if one of its numbers is out of range.</returns>
     public PeerReply Checked(PeerReply reply) =>
         Logged(ProblemOf(reply)) is { } problem ? new PeerReply.Unreachable(problem) : reply;
 
@@ -125,10 +131,15 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 
     private string? Epoch(long epoch) => Grown("clear epoch", epoch);
 
-    /// <summary>Revisions continue above the floor that a restore may have set.</summary>
+    /// <summary>
+    /// Checks a revision. Its limit is higher than a counter's, because a restore may make revisions start high.
+    /// </summary>
     private string? Revision(long revision) => Grown("revision", revision, Limits.RevisionFloor);
 
-    /// <summary>Usual numbers pass without a look at the clock: an accept has six of them.</summary>
+    /// <summary>
+    /// Checks a counter against the limit that grows with time. Ordinary values pass without a clock reading, since
+    /// every accept has six of them.
+    /// </summary>
     private string? Grown(string what, long number, long from = 0) =>
         number <= Earliest * PerMillisecond ? null : Check(what, number, from + Highest);
 

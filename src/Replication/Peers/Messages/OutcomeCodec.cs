@@ -2,10 +2,12 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The results of forwarded operations as bytes.</summary>
+/// <summary>Encodes and decodes the results of forwarded operations.</summary>
 internal static class OutcomeCodec
 {
-    /// <summary>The numbers of changes that were not committed are in <see cref="OutcomeTable"/>.</summary>
+    /// <summary>
+    /// The first byte of an encoded result. The other codes for failed changes are in <see cref="OutcomeTable"/>.
+    /// </summary>
     private enum Kind : byte
     {
         Committed = 1,
@@ -105,7 +107,8 @@ internal static class OutcomeCodec
 
     private static ReadResult.Found ReadFound(ref ByteReader from)
     {
-        var (revision, expires) = (from.Number(), NullIfZero(from.Number()));
+        var revision = from.Number();
+        var expires = NullIfZero(from.Number());
         if (expires > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
             throw new CodecException("An expiry is out of range.");
         var value = from.Value();

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Pages with ballots, and the messages about snapshots, as bytes.</summary>
+/// <summary>Encodes and decodes the messages for pages of rows, counts and snapshots.</summary>
 internal static class PageCodec
 {
     public static void Write(ByteWriter to, PeerRequest.Page request)
@@ -41,8 +41,10 @@ internal static class PageCodec
 
     public static PeerReply.Page ReadReply(ref ByteReader from)
     {
-        var (epoch, end) = (from.Number(), ListingCodec.ReadBound(ref from));
-        var (highest, isBusy) = (from.Number(), from.Flag());
+        var epoch = from.Number();
+        var end = ListingCodec.ReadBound(ref from);
+        var highest = from.Number();
+        var isBusy = from.Flag();
         var rows = new PageRow[ListingCodec.PageLength(from.Number())];
         for (var i = 0; i < rows.Length; i++)
             rows[i] = new(

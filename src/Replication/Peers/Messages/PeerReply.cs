@@ -11,7 +11,9 @@ public abstract record PeerReply
     {
     }
 
-    /// <summary>This reply as the answer to a request of the protocol.</summary>
+    /// <summary>
+    /// Converts this reply to the answer to a consensus request. Any other kind of reply becomes "unreachable".
+    /// </summary>
     public Reply ToReply() => this switch
     {
         Protocol m => m.Reply,
@@ -32,9 +34,12 @@ public abstract record PeerReply
 
     /// <summary>The answer of a key's grain to a get (rule R123).</summary>
     /// <param name="Seen">The answer of the owner's replica.</param>
-    /// <param name="Chosen">Null if the replicas agree, or the grain has no term.</param>
+    /// <param name="Chosen">
+    /// The entry that the grain knows to be chosen last; null if the replicas agree, or the grain holds no Paxos term.
+    /// </param>
     internal sealed record GrainAnswer(Reply Seen, ChosenEntry? Chosen) : PeerReply;
 
+    /// <summary>The result of a forwarded transaction step, such as taking or releasing a lock.</summary>
     /// <param name="Entry">The chosen entry; null if none is proven, and after a release.</param>
     public sealed record Stepped(WriteResult Result, Entry? Entry) : PeerReply;
 
@@ -44,22 +49,28 @@ public abstract record PeerReply
 
     public sealed record Scan(IReadOnlyList<Key> Keys) : PeerReply;
 
+    /// <summary>A page of keys for a listing, each with whether it has a value.</summary>
     /// <param name="Epoch">The clear epoch of the replica after the scan.</param>
     /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
     public sealed record Rows(long Epoch, IReadOnlyList<ScannedKey> Keys, string? End) : PeerReply;
 
+    /// <summary>The ballots that a replica has accepted for the requested keys.</summary>
     /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
-    /// <param name="Held">In the order of the keys of the request.</param>
+    /// <param name="Held">The ballot of each key, in the order of the request.</param>
     public sealed record Ballots(long Epoch, IReadOnlyList<HeldBallot> Held) : PeerReply
     {
-        /// <summary>The keys that count as values only for their histories; null: none. Never sent to a peer.</summary>
+        /// <summary>
+        /// The deleted keys that are reported as having a value only because they keep a history; null if there are
+        /// none. Never sent to a peer.
+        /// </summary>
         internal HashSet<Key>? OnlyHistories { get; init; }
     }
 
+    /// <summary>A page of rows with their accepted ballots, and with their entries if requested.</summary>
     /// <param name="Epoch">The clear epoch of the replica or snapshot; rows of older ones have no ballot.</param>
     /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
     /// <param name="HighestRevision">
-    /// The highest revision of the floor and of these rows, in whatever epoch (rule R85).
+    /// The highest revision among these rows, of any clear epoch, and the replica's revision floor (rule R85).
     /// </param>
     internal sealed record Page(long Epoch, IReadOnlyList<PageRow> Keys, string? End, long HighestRevision) : PeerReply
     {
@@ -67,6 +78,7 @@ public abstract record PeerReply
         public bool IsBusy { get; init; }
     }
 
+    /// <summary>The number of keys with a value in the next part of a range.</summary>
     /// <param name="Hash">The hash of the keys that have a value.</param>
     /// <param name="Others">The rows without a value or with a lock, and how far the scan has come.</param>
     internal sealed record Count(int Values, UInt128 Hash, Rows Others) : PeerReply
@@ -75,65 +87,81 @@ public abstract record PeerReply
         public string? Last { get; init; }
     }
 
+    /// <summary>The key counts and hashes of a whole range, computed from the replica's running totals.</summary>
     /// <param name="Epoch">The clear epoch of the replica.</param>
-    /// <param name="Of">Null if it is not known, or too many rows are outside the range.</param>
+    /// <param name="Of">
+    /// The counts and hashes; null if they are not known, or too many rows are outside the range.
+    /// </param>
     internal sealed record Census(long Epoch, KeyCensus? Of) : PeerReply;
 
-    /// <summary>Snapshots with equal answers have the same entries in the range that they cover.</summary>
+    /// <summary>
+    /// A digest of the next rows of a snapshot. Snapshots with equal answers have the same entries in the range that
+    /// they cover.
+    /// </summary>
     /// <param name="Epoch">The clear epoch of the snapshot.</param>
     /// <param name="End">The bound that the scan has reached; null: the end of the span.</param>
-    /// <param name="HighestRevision">As for a <see cref="Page"/>.</param>
+    /// <param name="HighestRevision">The highest revision among these rows and the snapshot's revision floor.</param>
     internal sealed record Block(long Epoch, UInt128 Hash, string? End, long HighestRevision) : PeerReply
     {
         /// <inheritdoc cref="Page.IsBusy"/>
         public bool IsBusy { get; init; }
 
-        /// <summary>Null unless they were asked for and need no resolving. They are never sent to a peer.</summary>
+        /// <summary>
+        /// The rows as backup records; null if they were not requested, or must be merged one by one. Never sent to a
+        /// peer.
+        /// </summary>
         public BackupRecords? Records { get; init; }
     }
 
-    /// <summary>The answer to a cut or a release, and to a page of a snapshot that the replica does not have.</summary>
-    /// <param name="Problem">Null: it is done.</param>
+    /// <summary>
+    /// The reply to a request to take or release a snapshot, or to read one that the replica no longer has.
+    /// </summary>
+    /// <param name="Problem">Why the request failed; null if it succeeded.</param>
     internal sealed record Snapshot(string? Problem) : PeerReply;
 
-    /// <param name="Key">Null: none was found.</param>
+    /// <param name="Key">The key that a queue worker should try to take; null if none was found.</param>
     public sealed record Next(Key? Key) : PeerReply;
 
+    /// <summary>The hash of a range of values, for a comparison of replicas.</summary>
     /// <param name="Epoch">The clear epoch of the replica.</param>
     public sealed record Digest(long Epoch, RangeDigest Range) : PeerReply;
 
+    /// <summary>What a replica stores for the requested keys, for a comparison of replicas.</summary>
     /// <param name="Epoch">The clear epoch of the replica; entries of older ones are left out.</param>
     /// <param name="Examined">
     /// For each other voter the change number up to which this replica had examined its changes, before it read the
     /// copies.
     /// </param>
-    /// <param name="Held">In the order of the keys of the request.</param>
+    /// <param name="Held">The stored state of each key, in the order of the request.</param>
     public sealed record Copies(
         long Epoch, IReadOnlyDictionary<NodeId, long> Examined, IReadOnlyList<StoredCopy> Held) : PeerReply;
 
     /// <summary>The state of a replica besides its rows.</summary>
     /// <param name="Epoch">Its clear epoch.</param>
-    /// <param name="Revision">The revision of its floor.</param>
+    /// <param name="Revision">The replica's lower bound for the revisions of keys without a row.</param>
     /// <param name="IsTidy">
-    /// It has no row of an older clear epoch: the revisions of all such rows are in the floor.
+    /// Whether all rows of older clear epochs are erased, so that the revision floor covers them.
     /// </param>
     public sealed record CopyPoint(long Epoch, long Revision, bool IsTidy) : PeerReply;
 
-    /// <param name="Held">For the first keys of the request, what a read would answer.</param>
+    /// <param name="Held">The accepted ballot and entry of each requested key, in order, for as many as fit.</param>
     public sealed record Entries(IReadOnlyList<Reply.ReadAnswer> Held) : PeerReply;
 
     public sealed record Highest(Floor Of) : PeerReply;
 
+    /// <summary>A page of keys and ballots, which the replica read after storing a handover's seal.</summary>
     /// <param name="Held">The rows with an entry of the current clear epoch, in byte order.</param>
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
     public sealed record HandedOver(IReadOnlyList<(Key Key, Ballot Accepted)> Held, string? Last) : PeerReply;
 
+    /// <summary>A digest of the keys and accepted ballots of a range of rows.</summary>
     /// <param name="LastChange">The last change number of the replica, before the rows were read.</param>
     /// <param name="IsSorted">See <see cref="IAcceptorStore.IsMostlySorted"/>.</param>
     /// <param name="Level">The feature level of its disk.</param>
     internal sealed record Heads(HeadDigest Of, long LastChange, bool IsSorted, int Level) : PeerReply;
 
-    /// <param name="Held">For the rows with an entry of the current clear epoch, in byte order.</param>
+    /// <summary>A page of entries for a replica that copies this one in key order.</summary>
+    /// <param name="Held">An accept for each row with an entry of the current clear epoch, in byte order.</param>
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
     internal sealed record Copied(IReadOnlyCollection<Request.Accept> Held, string? Last) : PeerReply;
 
@@ -145,7 +173,7 @@ public abstract record PeerReply
     /// <summary>The result of a forwarded read.</summary>
     public sealed record Shown(ReadResult Result) : PeerReply;
 
-    /// <param name="Bytes">Empty if nothing listens.</param>
+    /// <param name="Bytes">The response of the peer's message handler; empty if it has none.</param>
     internal sealed record Message(byte[] Bytes) : PeerReply;
 
     internal sealed record Recalled(Recollection Answer) : PeerReply;
@@ -154,25 +182,29 @@ public abstract record PeerReply
     public sealed record Unreachable(string Reason) : PeerReply
     {
         /// <summary>
-        /// False: the request definitely did not reach the replica. Only the link itself knows that: it is not encoded.
+        /// Whether the request may have reached the replica. Only the local link can rule that out, so this is not sent
+        /// on the wire.
         /// </summary>
         public bool WasSent { get; init; } = true;
     }
 }
 
-/// <summary>Replicas with equal digests have accepted the same entries in a range of keys.</summary>
+/// <summary>
+/// A hash of the keys, ballots and clear epochs in a range. Replicas with equal digests have accepted the same entries
+/// there.
+/// </summary>
 /// <param name="Rows">The number of rows that have an entry.</param>
 /// <param name="Last">The last key that it covers; null: it covers all that follow.</param>
 internal readonly record struct HeadDigest(UInt128 Hash, int Rows, string? Last);
 
-/// <param name="HasValue">At the replica that was scanned; it may not be chosen.</param>
+/// <param name="HasValue">Whether the scanned replica has a value for the key. That value may not be chosen.</param>
 public readonly record struct ScannedKey(Key Key, bool HasValue);
 
 /// <summary>A row of a page. The default stands for a key that the page does not name.</summary>
-/// <param name="Accepted">None if the replica has no entry in the clear epoch of the key.</param>
+/// <param name="Accepted">The accepted ballot; none if the replica has no entry in the key's clear epoch.</param>
 /// <param name="HasValue">Whether the row has a value, or a lock, which may stand for one.</param>
-/// <param name="Entry">Null if it has no value, or entries were not requested.</param>
+/// <param name="Entry">The row's entry; null if it has no value, or entries were not requested.</param>
 internal readonly record struct PageRow(Key Key, Ballot Accepted, bool HasValue, Entry? Entry = null);
 
-/// <param name="Accepted">None if the replica has no entry.</param>
+/// <param name="Accepted">The ballot that a replica has accepted for a key; none if it has no entry.</param>
 public readonly record struct HeldBallot(Ballot Accepted, bool HasValue);

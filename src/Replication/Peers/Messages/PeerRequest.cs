@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>A request of one node to another.</summary>
 public abstract record PeerRequest
 {
-    /// <param name="answer">Where its answer counts.</param>
+    /// <param name="answer">Whether the reply is valid in any voter configuration, or only in the sender's.</param>
     private PeerRequest(Counts answer) => IsOfConfiguration = answer == Counts.InConfiguration;
 
     private enum Counts
@@ -16,7 +16,9 @@ public abstract record PeerRequest
         InConfiguration,
     }
 
-    /// <summary>Whether its answer counts only in <see cref="ConfigurationEpoch"/> (rule R45).</summary>
+    /// <summary>
+    /// Whether the reply is valid only if the replica is in <see cref="ConfigurationEpoch"/> too (rule R45).
+    /// </summary>
     public virtual bool IsOfConfiguration { get; }
 
     /// <summary>
@@ -25,7 +27,7 @@ public abstract record PeerRequest
     /// </summary>
     public long ConfigurationEpoch { get; init; }
 
-    /// <summary>Null unless the request belongs to a sampled trace.</summary>
+    /// <summary>The tracing span that sent the request; null unless its trace is sampled.</summary>
     internal TraceParent? Trace { get; init; }
 
     public sealed record Protocol(Request Request) : PeerRequest(Counts.InConfiguration);
@@ -51,7 +53,7 @@ public abstract record PeerRequest
     public sealed record Scan(string Prefix, string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the rows that may have a value (rule R63).</summary>
-    /// <param name="Values">The answer ends after so many that have one.</param>
+    /// <param name="Values">The most rows with a value to return.</param>
     public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>Deleted keys with a history may be left out (rule R64). Never sent to a peer.</summary>
@@ -62,17 +64,23 @@ public abstract record PeerRequest
     public sealed record Ballots(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for the first rows of a range with their accepted ballots (rules R82 and R88).</summary>
-    /// <param name="Values">The answer ends after so many rows that have a value.</param>
-    /// <param name="Bytes">It also ends once keys and entries have this size, whether or not it carries them.</param>
+    /// <param name="Values">The most rows with a value to return.</param>
+    /// <param name="Bytes">
+    /// The total size of keys and entries at which the page ends, even if the entries are not sent.
+    /// </param>
     internal sealed record Page(KeySelection Keys, int Values, int Bytes) : PeerRequest(Counts.InConfiguration)
     {
-        /// <summary>With one more entry of any size, a page fits into a frame.</summary>
+        /// <summary>
+        /// The highest size limit of a page. A page that exceeds it by one entry still fits into a frame.
+        /// </summary>
         public const int MaxBytes = 1024 * 1024;
 
-        /// <summary>The largest page that <see cref="SkipsHistories"/>.</summary>
+        /// <summary>The highest size limit for which <see cref="SkipsHistories"/> is true.</summary>
         public const int MaxBytesOfValues = MaxBytes - 1;
 
-        /// <summary>The id of the cut whose snapshot is read, in any configuration; 0: the current rows.</summary>
+        /// <summary>
+        /// The id of the backup snapshot to read, which works in any configuration; 0 to read the current rows.
+        /// </summary>
         public long Snapshot { get; init; }
 
         public bool WithEntries { get; init; }
@@ -87,30 +95,38 @@ public abstract record PeerRequest
     }
 
     /// <summary>Asks for a digest of the next keys that have a value, in ascending order (rule R88).</summary>
-    /// <param name="Values">The most that it covers.</param>
+    /// <param name="Values">The most keys to count.</param>
     internal sealed record Count(KeySelection Keys, int Values) : PeerRequest(Counts.InConfiguration)
     {
-        /// <summary>Some ten milliseconds of work.</summary>
+        /// <summary>The most keys that one request counts, which takes on the order of ten milliseconds.</summary>
         public const int MaxValues = 16 * Limits.PageKeys;
     }
 
-    /// <summary>Asks for the census of a range that has nearly all ordinary keys (rule R129).</summary>
+    /// <summary>
+    /// Asks for the key counts and hashes of a range that contains nearly all ordinary keys. The replica derives them
+    /// from its running totals (rule R129).
+    /// </summary>
     internal sealed record Census(KeySelection Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for a digest of the next rows of a snapshot, in any configuration (rule R140).</summary>
     /// <param name="Limit">The most rows with an entry that it covers.</param>
     internal sealed record Block(KeySelection Keys, int Limit, long Snapshot) : PeerRequest(Counts.Anywhere)
     {
-        /// <summary>Only for the replica of this node: it also gives the rows as records of a backup.</summary>
+        /// <summary>
+        /// Whether to also return the rows as backup records. Only this node's own replica supports that.
+        /// </summary>
         public bool WithRecords { get; init; }
     }
 
-    /// <summary>Asks for a snapshot that shares an instant with those of the rest of the chain (rule R79).</summary>
-    /// <param name="Id">Positive.</param>
+    /// <summary>
+    /// Asks a replica to take a snapshot for a backup, and to pause its commits until the remaining replicas have taken
+    /// theirs, so that all show one instant (rule R79).
+    /// </summary>
+    /// <param name="Id">The positive id under which each replica keeps its snapshot.</param>
     /// <param name="Rest">The replicas that have not taken theirs yet, without the receiver.</param>
     internal sealed record Cut(long Id, NodeSet Rest) : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Says that the snapshot of a cut is no longer needed.</summary>
+    /// <summary>Tells a replica that a backup's snapshot is no longer needed.</summary>
     internal sealed record Release(long Id) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
@@ -134,57 +150,77 @@ public abstract record PeerRequest
     /// <summary>Asks for the highest ballot and revision that the replica has promised or stored (rule R74).</summary>
     public sealed record Highest() : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Has the replica store a seal, and then asks for a page of all its rows (rule R75).</summary>
-    /// <param name="After">Null: from the first key.</param>
+    /// <summary>
+    /// Asks the replica to store a seal, which is a promise for every key, and then to return a page of keys and
+    /// ballots (rule R75).
+    /// </summary>
+    /// <param name="After">The key after which to start; null to start at the first key.</param>
     public sealed record HandOver(Request.Seal Seal, string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for a digest of the keys and accepted ballots of the next rows (rules R75 and R117).</summary>
-    /// <param name="After">Null: from the first key.</param>
-    /// <param name="Seal">It is stored first, as for a <see cref="HandOver"/>.</param>
+    /// <param name="After">The key after which to start; null to start at the first key.</param>
+    /// <param name="Seal">A promise for every key, which the replica stores before it reads; null for none.</param>
     internal sealed record Heads(string? After, int Limit, Request.Seal? Seal = null)
         : PeerRequest(Counts.InConfiguration)
     {
-        /// <summary>Pages that a digest covers: a few milliseconds, in which clients rarely change a row.</summary>
+        /// <summary>
+        /// The pages of rows that one digest covers. Reading them takes a few milliseconds, in which clients rarely
+        /// change one of the rows.
+        /// </summary>
         public const int Pages = 4;
 
-        /// <summary>How often a digest of all rows is compared: replicas agree between the writes of clients.</summary>
+        /// <summary>
+        /// How many times to compare the digests of all rows before going range by range. They match only at moments
+        /// when no write is in flight.
+        /// </summary>
         public const int TriesOfAll = 8;
 
-        /// <summary>A replica that knows the digest of all its rows answers with that (rule R129).</summary>
+        /// <summary>
+        /// Whether the replica may answer with the digest of all its rows, if it knows that (rule R129).
+        /// </summary>
         public bool MayCoverAll { get; init; }
     }
 
     /// <summary>Asks for the entries of the next rows, with tombstones and system keys (rule R117).</summary>
-    /// <param name="After">Null: from the first key.</param>
+    /// <param name="After">The key after which to start; null to start at the first key.</param>
     internal sealed record Copy(string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Asks a node that is about to be removed to end the changes of its clients.</summary>
+    /// <summary>
+    /// Asks a node that is about to be removed to refuse new writes, and to finish those in progress.
+    /// </summary>
     public sealed record Drain() : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Asks a voter to begin a change for a node whose disk has no vote.</summary>
-    /// <param name="Change">Null: to cancel one.</param>
+    /// <summary>
+    /// Asks a voter to begin or cancel a change of the voters, on behalf of a node whose disk has no vote.
+    /// </summary>
+    /// <param name="Change">The change to begin; null to cancel the one in progress.</param>
     public sealed record ChangeVoters(VoterChange? Change) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Forwards an operation to the owner of its key.</summary>
-    /// <param name="Change">Null: a linearizable read.</param>
+    /// <param name="Change">The change to apply; null for a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
-    /// <param name="Step">Null: reads the chosen entry.</param>
+    /// <param name="Step">The step to apply to the key; null to read its chosen entry.</param>
     public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>An operation on its way to the owner of its key.</summary>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
     public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(Counts.Anywhere);
 
-    /// <summary>Asks the node of an execution to give way to an older transaction (rule R95).</summary>
+    /// <summary>
+    /// Asks the node that runs a transaction to give way to an older one, as in wound-wait locking (rule R95).
+    /// </summary>
     public sealed record Wound(SlotExecution Execution) : PeerRequest(Counts.Anywhere);
 
-    /// <summary>See <see cref="IPeerMessages"/>.</summary>
+    /// <summary>An opaque message from a layer above the replica; see <see cref="IPeerMessages"/>.</summary>
     internal sealed record Message(byte[] Bytes) : PeerRequest(Counts.Anywhere);
 
-    /// <summary>Asks for a change among the ids that its key has dropped (rule R70).</summary>
+    /// <summary>
+    /// Asks whether a replica remembers the result of a change whose operation id no longer fits into its key's entry
+    /// (rule R70).
+    /// </summary>
     internal sealed record Recall(IdQuery Query) : PeerRequest(Counts.Anywhere);
 }
 

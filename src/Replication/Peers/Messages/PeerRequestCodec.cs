@@ -6,7 +6,7 @@ using Kind = OrleansKv.Replication.Peers.MessageKind;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The requests of the peer stream as bytes.</summary>
+/// <summary>Encodes and decodes the requests on the peer stream.</summary>
 internal static class PeerRequestCodec
 {
     public static void Write(ByteWriter to, PeerRequest request)
@@ -166,7 +166,10 @@ internal static class PeerRequestCodec
         return Read(ref from, (Kind)from.Byte(), configuration) with { Trace = trace };
     }
 
-    /// <summary>The frequent requests get their configuration without a copy.</summary>
+    /// <summary>
+    /// Decodes a request and sets its configuration epoch. The most frequent kinds are constructed with it, which saves
+    /// copying the record.
+    /// </summary>
     private static PeerRequest Read(ref ByteReader from, Kind kind, long configuration)
     {
         if (kind == Kind.Protocol)
@@ -218,13 +221,15 @@ internal static class PeerRequestCodec
 
     private static PeerRequest.Forward ReadForwardedChange(ref ByteReader from)
     {
-        var (key, deadline) = (EntryCodec.ReadKey(ref from), from.Number());
+        var key = EntryCodec.ReadKey(ref from);
+        var deadline = from.Number();
         return new(key, ChangeCodec.Read(ref from), deadline);
     }
 
     private static PeerRequest.Scan ReadScan(ref ByteReader from)
     {
-        var (prefix, after) = (from.Text(Limits.KeyBytes), from.Text(Limits.KeyBytes));
+        var prefix = from.Text(Limits.KeyBytes);
+        var after = from.Text(Limits.KeyBytes);
         return new(prefix, after.Length == 0 ? null : after, ListingCodec.PageLength(from.Number()));
     }
 }

@@ -9,23 +9,31 @@ namespace OrleansKv.Replication.Peers;
 /// The clear epoch of the node, so that a peer that missed a clear learns of it (rule R33).
 /// </param>
 /// <param name="IsFull">The node refuses values because its disk is nearly full.</param>
-/// <param name="IsYielding">The node is stopping or its disk hangs: others are to own its keys.</param>
+/// <param name="IsYielding">
+/// Whether other nodes should take over this node's keys, because it is stopping or its disk hangs.
+/// </param>
 public sealed record PeerStatus(
     bool HasVote, long LastChange, long Keys, long DiskBytes, long UnixTime, long Epoch, bool IsFull,
     bool IsYielding = false)
 {
-    /// <summary>Its disk is new, and has not caught up yet. Only sent while it is not yielding anyway.</summary>
+    /// <summary>
+    /// Whether the node's disk is new and has not caught up yet. Not transmitted while <see cref="IsYielding"/> is set.
+    /// </summary>
     public bool IsFilling { get; init; }
 
-    /// <summary>The silos that are active in the view of its own silo; empty if that is down (rule R110).</summary>
+    /// <summary>The silos that the node's own silo considers active; empty if that silo is down (rule R110).</summary>
     public NodeSet ActiveSilos { get; init; }
 
-    /// <summary>The version of the history policies in its replica, chosen or not; 0: none (rule R132).</summary>
+    /// <summary>
+    /// The version of the history policies in the node's replica, chosen or not; 0 for none (rule R132).
+    /// </summary>
     public long StoredPolicies { get; init; }
 
-    /// <summary>The version that its changes use at least; 0: none.</summary>
+    /// <summary>The lowest version of the history policies that the node's writes use; 0 for none.</summary>
     public long UsedPolicies { get; init; }
 
-    /// <summary>Null except in the answer to a ping, and from a node of release 0.7 or older.</summary>
+    /// <summary>
+    /// The node's speed measurements. Only replies to pings have them, and only from releases after 0.7.
+    /// </summary>
     internal SpeedReport? Speed { get; init; }
 }

@@ -4,7 +4,9 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The question for a dropped id, and its answer, as bytes (rule R70).</summary>
+/// <summary>
+/// Encodes and decodes the lookup of an operation id that an entry has dropped, and its answer (rule R70).
+/// </summary>
 internal static class RecallCodec
 {
     public static void Write(ByteWriter to, IdQuery query)

@@ -23,5 +23,5 @@ internal sealed record SpeedReport
 
 /// <summary>The speed of one kind of disk operation.</summary>
 /// <param name="Microseconds">The typical duration when it was last measured; 0 if it never was.</param>
-/// <param name="IsSlow">Whether the node has found that much longer than on a majority of the disks.</param>
+/// <param name="IsSlow">Whether the node considers that duration much longer than on a majority of the disks.</param>
 internal readonly record struct DiskSpeed(long Microseconds, bool IsSlow);

@@ -2,16 +2,16 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The status that a node sends to its peers, as bytes.</summary>
+/// <summary>Encodes and decodes the status that a node sends to its peers.</summary>
 internal static class StatusCodec
 {
-    /// <summary>A flag in the last byte of a status: the active silos follow.</summary>
+    /// <summary>The bit in a status's flags that says that the active silos follow.</summary>
     private const int WithSilos = 4;
 
-    /// <summary>Another flag there: two versions of the history policies follow.</summary>
+    /// <summary>The bit in a status's flags that says that two versions of the history policies follow.</summary>
     private const int WithPolicies = 8;
 
-    /// <summary>A third flag: a <see cref="SpeedReport"/> follows.</summary>
+    /// <summary>The bit in a status's flags that says that a <see cref="SpeedReport"/> follows.</summary>
     private const int WithSpeed = 16;
 
     public static void Write(ByteWriter to, PeerStatus status)

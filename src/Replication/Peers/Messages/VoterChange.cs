@@ -2,7 +2,10 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>What an operator asks for. It is harmless to add a voter, or to remove a node that is none.</summary>
+/// <summary>
+/// An operator's request to add, remove or replace voters. Adding an existing voter, or removing a node that is not
+/// one, has no effect.
+/// </summary>
 /// <param name="Replace">Voters that have lost their disks, and run with empty ones.</param>
 public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default, NodeSet Replace = default)
 {
@@ -12,6 +15,7 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
     public NodeSet AppliedTo(NodeSet voters) => (voters - Remove) | Add;
 }
 
+/// <summary>The answer to a request to change the voters.</summary>
 /// <param name="Voters">The voters once the change has ended.</param>
 /// <param name="IsDone">
 /// Whether these are the voters already; otherwise, without a refusal, the change has begun.
