@@ -1,28 +1,31 @@
 namespace OrleansKv.Api;
 
-/// <summary>What an operator may ask of the cluster, through any node.</summary>
+/// <summary>The administrative operations on the cluster, which an operator can request through any node.</summary>
 public interface IClusterControl
 {
-    /// <summary>Starts to replace the disk of a node by the empty one that it was started with.</summary>
-    /// <returns>Why not, for the operator; null when it has started, or had started before.</returns>
+    /// <summary>Starts replacing a node's former disk with the empty one that the node is now running on.</summary>
+    /// <returns>The reason for a refusal; null if the replacement has started, now or earlier.</returns>
     Task<string?> ReplaceDiskAsync(NodeId node);
 
     /// <summary>Starts to change the voters. Nodes that are added must run with empty disks.</summary>
-    /// <returns>Why not, for the operator; null when it has started, had started before, or is not needed.</returns>
+    /// <returns>The reason for a refusal; null if the change has started, now or earlier, or is not needed.</returns>
     Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove) =>
         Task.FromResult<string?>("This node cannot change the voters.");
 
-    /// <summary>Returns to the voters from before the change that is in progress.</summary>
-    /// <returns>Why not, for the operator; null also if no change is in progress.</returns>
+    /// <summary>Cancels the change of voters that is in progress, and returns to the previous voters.</summary>
+    /// <returns>The reason for a refusal; null on success, or if no change is in progress.</returns>
     Task<string?> CancelChangeAsync() => Task.FromResult<string?>(null);
 
     /// <summary>
-    /// Begins to compare all replicas, which each read at most so many bytes per second. The status of this node shows
+    /// Starts comparing all replicas, each of which reads at no more than the given rate. The status of this node shows
     /// the progress and the result.
     /// </summary>
-    /// <returns>Why not, for the operator; null when a comparison is in progress.</returns>
+    /// <returns>The reason for a refusal; null if a comparison is now running.</returns>
     string? Verify(long bytesPerSecond);
 
-    /// <summary>Notes that the caller has completed a backup of its application, or else of the store.</summary>
+    /// <summary>
+    /// Records that the caller has completed a backup: of its application if it has one, and otherwise of the whole
+    /// store.
+    /// </summary>
     Task ReportBackupAsync(Caller caller, long keys) => Task.CompletedTask;
 }

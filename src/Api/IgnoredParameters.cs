@@ -3,14 +3,16 @@ using OrleansKv.Api.Keys;
 namespace OrleansKv.Api;
 
 /// <summary>
-/// Names the query parameters that mean nothing to a request. They cannot all be refused, because released programs
-/// send some, and the words that <see cref="Safeguards"/> refuses are never complete.
+/// Builds the response header that lists a request's ignored query parameters. They cannot all be refused, because
+/// released clients send some, and <see cref="Safeguards"/> cannot know every dangerous name.
 /// </summary>
 internal static class IgnoredParameters
 {
     public const string Header = "Ignored-Parameters";
 
-    /// <summary>By default, nginx fails an answer whose headers exceed 4 KiB.</summary>
+    /// <summary>
+    /// The length at which the list is cut off. By default, nginx fails an answer whose headers exceed 4 KiB.
+    /// </summary>
     private const int MaxLength = 1024;
 
     /// <returns>The value of the header; null if nothing is ignored.</returns>

@@ -22,7 +22,7 @@ public static class KeyValueApi
     /// Adds the services of the endpoints. The host registers <see cref="StoreEngine"/>, <see cref="IClusterView"/> and
     /// <see cref="IClusterControl"/>.
     /// </summary>
-    /// <param name="hosts">Null: localhost and IP addresses only.</param>
+    /// <param name="hosts">The allowed host names; null for localhost and IP addresses only.</param>
     public static IServiceCollection AddKeyValueApi(this IServiceCollection services, AllowedHosts? hosts = null)
     {
         services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Options);
@@ -62,7 +62,7 @@ public static class KeyValueApi
 
     /// <summary>
     /// Answers every request that matches no other endpoint of the app. Requests are dispatched by their raw target:
-    /// routing would use a path that the server has already decoded and stripped of its dots.
+    /// routing would use a path that the server has already decoded and stripped of dot segments.
     /// </summary>
     public static void MapKeyValueApi(this WebApplication app)
     {
@@ -70,8 +70,13 @@ public static class KeyValueApi
         app.Use(next => context => context.GetEndpoint() is null ? router.AnswerAsync(context) : next(context));
     }
 
-    /// <summary>For a node whose store is not open yet: it is alive, and answers everything else with a 503.</summary>
-    /// <param name="state">For anyone: the tokens are in the store.</param>
+    /// <summary>
+    /// Serves requests while the node's store is not open yet: the liveness check succeeds, and everything else gets a
+    /// 503.
+    /// </summary>
+    /// <param name="state">
+    /// Returns the startup progress. It is shown without authentication, because the tokens are in the unopened store.
+    /// </param>
     public static void MapNotReady(this IApplicationBuilder app, Func<(string Text, string Code, int Percent)> state) =>
         app.Run(async context =>
         {
@@ -86,13 +91,12 @@ public static class KeyValueApi
 internal static class ServerLimits
 {
     /// <summary>
-    /// Bytes of a connection that have arrived and were not read yet. Bodies that are refused are read and dropped, as
-    /// HTTP requires.
+    /// The size limit of a connection's read buffer. Bodies that are refused are read and dropped, as HTTP requires.
     /// </summary>
     public const int UnreadBytes = 256 * 1024;
 
     /// <summary>
-    /// Connections that may wait to be accepted. The system drops further ones, and their clients lose seconds.
+    /// The listen backlog. The operating system drops connections beyond it, which delays their clients by seconds.
     /// </summary>
     public const int WaitingConnections = 4096;
 

@@ -7,7 +7,7 @@ internal sealed class MetricsEndpoint(IMetricsText? metrics = null)
     {
         var context = request.Context;
         if (metrics is null) return Problems.NoMetrics();
-        // A client that does not read must not hold up the next one.
+        // Buffer the text: only one scrape is written at a time, and a slow client must not hold up the next.
         var (text, body) = (new MemoryStream(), context.Response.Body);
         context.Response.Body = text;
         try

@@ -16,7 +16,7 @@ internal sealed record NodeChangeRequest(NodeId[] Add, NodeId[] Remove, NodeId? 
         {
             ([], [], [var node], false) => new NodeChangeRequest([], [], node),
             ([], [], [], false) => Problems.BadRequest(Usage),
-            // A misspelled parameter would make half of a change.
+            // Ignoring a misspelled parameter would apply only half of the intended change.
             _ when !query.HasOnly("add", "remove", "cancel") => Problems.BadRequest(Usage),
             ([], [], [], true) => new NodeChangeRequest([], []),
             (var added, var removed, [], false) when added.Intersect(removed).Any() => Problems.BadRequest(

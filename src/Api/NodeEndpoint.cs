@@ -6,12 +6,16 @@ using OrleansKv.Api.Keys;
 
 namespace OrleansKv.Api;
 
-/// <summary>What the node reports about itself: the greeting, the cluster, its health.</summary>
+/// <summary>
+/// Handles the requests about the node and its cluster: the usage text, status, health checks and administration.
+/// </summary>
 internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, StoreEngine engine)
 {
     public const string Live = "_/health/live";
 
-    /// <summary>What each replica reads, in MiB per second.</summary>
+    /// <summary>
+    /// The default rate, in MiB per second, at which each replica reads while the replicas are compared.
+    /// </summary>
     private const int DefaultVerification = 32;
     private const int FastestVerification = 1024;
 
@@ -57,7 +61,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
     {
         var body = JsonBody.Rent();
         var status = StatusFor(request.Caller.Grant);
-        // Unlike Date, it is the median of all clocks, which a node knows only while it reaches a majority.
+        // Unlike the Date header, this is the median of all clocks, which a node knows only while it reaches a
+        // majority.
         if (status.Ready)
             request.Context.Response.Headers[ReadEndpoint.StoreTime] = $"{engine.Time.GetUtcNow().UtcDateTime:O}";
         JsonSerializer.Serialize(body.Writer, status, StatusJson.Default.ClusterStatus);
@@ -65,7 +70,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         return null;
     }
 
-    /// <summary>The status names keys that are locked or differed: only those that the caller may read.</summary>
+    /// <summary>Returns the node's status, without the names of keys that the caller may not read.</summary>
     private ClusterStatus StatusFor(Grant caller)
     {
         var status = view.Status with { BusyKeys = engine.Sampler.Busiest(caller) };
@@ -111,7 +116,10 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         return null;
     }
 
-    /// <summary>Only the client knows whether the pages of a backup have become a file.</summary>
+    /// <summary>
+    /// Handles POST /_/backup, by which a client reports a finished backup. Only the client knows whether the pages
+    /// were saved to a file.
+    /// </summary>
     public async ValueTask<Problem?> ReportBackupAsync(ApiRequest request)
     {
         const string Usage = "POST /_/backup?keys=N reports a backup of N keys as complete. It makes none.";

@@ -6,8 +6,8 @@ using OrleansKv.Api.Security;
 namespace OrleansKv.Api;
 
 /// <summary>
-/// Takes a request to the handler of its route, if it may ask and the node has room, and turns every failure into an
-/// answer that a client can read.
+/// Authorizes and admits each HTTP request, dispatches it to its route's handler, and turns every failure into an error
+/// response.
 /// </summary>
 internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, StoreEngine engine, ILoggerFactory logs)
 {
@@ -64,8 +64,8 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
     }
 
     /// <summary>
-    /// Records the request as it was sent. That includes changes of the voters and comparisons of the replicas, which
-    /// do not pass through the engine.
+    /// Writes the request to the audit log as it was sent. That includes changes of the voters and comparisons of the
+    /// replicas, which do not pass through the engine.
     /// </summary>
     private Caller Audited(Caller caller, HttpContext context, Route route)
     {
@@ -85,8 +85,8 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
     }
 
     /// <summary>
-    /// From the raw target. The application is in the path, which a node of an older version refuses; it would ignore a
-    /// header or a query parameter, and use the ordinary keys.
+    /// Splits the raw request target into application, path and query. The application is part of the path because an
+    /// older node then refuses the request; it would ignore a header or parameter, and use the ordinary keys.
     /// </summary>
     private static Parsed<(string? Application, string Path, QueryText Query)> TargetOf(HttpContext context)
     {
@@ -110,7 +110,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var isGone = error is ClientGoneException || context.RequestAborted.IsCancellationRequested;
         if (!isGone && error is not BadHttpRequestException)
             Log.RequestFailed(_log, error, context.Request.Method, context.TraceIdentifier);
-        // Half an answer cannot be taken back: the connection is cut, so that it is not taken for a whole.
+        // A partial response cannot be recalled. Abort the connection, so that the client does not take it as complete.
         if (isGone || context.Response.HasStarted)
         {
             context.Abort();

@@ -18,7 +18,7 @@ internal sealed class Routes
 
     private readonly Dictionary<string, Route[]> _byPath;
 
-    /// <summary>The rows of the paths that end with "*", the longest path first.</summary>
+    /// <summary>The routes whose paths end with "*", grouped by path, the longest first.</summary>
     private readonly Route[][] _byPrefix;
 
     public Routes(
@@ -35,8 +35,8 @@ internal sealed class Routes
             new(Any, "_/key", Role.Write, keys.AnswerNamedAsync, KeysIn.NameParameter),
             new(Any, "_/*", Role.Admin, keys.AnswerReservedAsync),
             new(Post, Clear, Role.Admin, writes.ClearAsync),
-            new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation needs what it would need alone
-            new(Post, "_/txn", Role.Read, transactions.AnswerAsync), // likewise, those of both lists
+            new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation is authorized separately
+            new(Post, "_/txn", Role.Read, transactions.AnswerAsync), // likewise, in both branches
             new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/folder", Role.Read, folders.ReadAsync, KeysIn.PrefixParameter),
             new(Post, "_/delete", Role.Write, folders.DeleteAsync, KeysIn.PrefixParameter),
@@ -78,7 +78,7 @@ internal sealed class Routes
             new(Get, "_/metrics", Role.Read, metrics.AnswerAsync),
             new(Get, "_/cluster", Role.Read, node.ClusterAsync),
             new(Post, "_/cluster", Role.Admin, node.ChangeAsync),
-            // The page itself asks for a token, and a browser must get there first.
+            // The console's files need no token, because it is the console that prompts for one.
             .. ConsoleEndpoint.Paths.Select(path => new Route(Get, path, Role.None, ConsoleEndpoint.SendAsync)),
         ];
         Route[] all =
@@ -95,10 +95,11 @@ internal sealed class Routes
         _byPrefix = [.. paths[true].OrderByDescending(rows => rows[0].Path.Length)];
     }
 
-    /// <param name="isOfApplication">The path follows that of an application.</param>
+    /// <summary>Finds the route for a request.</summary>
+    /// <param name="isOfApplication">Whether the path came after /_/apps/{name}/.</param>
     public Route Find(string method, string path, QueryText query, bool isOfApplication)
     {
-        // Two paths outside of "_/" have a route for some requests, and are the name of a key in the others.
+        // "/clear" and "/" are endpoints for some requests, and are treated as key names for the others.
         var isKey = path == Clear
             ? method != Post || query.Has(WriteEndpoint.Op)
             : path.Length == 0 && method is "PUT" or "DELETE";

@@ -3,16 +3,25 @@ namespace OrleansKv.Engine;
 /// <summary>Finds the keys that clients use most at this node, from a random sample of their calls.</summary>
 public sealed class KeySampler(TimeProvider time, Random random)
 {
-    /// <summary>One call in so many is kept. The others cost a random number, and write no shared memory.</summary>
+    /// <summary>
+    /// The sampling rate: one in this many calls is recorded. The others cost a random number, and write no shared
+    /// memory.
+    /// </summary>
     private const int OneIn = 16;
 
-    /// <summary>The newest samples. A key that has 1% of the calls is among them about 20 times.</summary>
+    /// <summary>
+    /// How many of the newest samples are kept. A key that has 1% of the calls is among them about 20 times.
+    /// </summary>
     private const int Kept = 2048;
 
-    /// <summary>Any key is sampled once or twice by chance.</summary>
+    /// <summary>
+    /// The number of samples that a key needs to be reported as busy. Any key is sampled once or twice by chance.
+    /// </summary>
     private const int FewestSamples = 3;
 
-    /// <summary>So few samples are ranked again for each status: that costs less than a read.</summary>
+    /// <summary>
+    /// The number of samples up to which the ranking is not cached, because computing it costs less than a read.
+    /// </summary>
     private const int FewSamples = 64;
 
     private const int Shown = 10;
@@ -22,10 +31,13 @@ public sealed class KeySampler(TimeProvider time, Random random)
     private readonly Lock _gate = new();
     private readonly Queue<Sample> _samples = [];
 
-    /// <summary>Every client polls the status, and ranking a full sample takes as long as ten reads.</summary>
+    /// <summary>
+    /// The cached ranking. Every client polls the status, and ranking a full sample takes as long as ten reads.
+    /// </summary>
     private volatile Ranking? _last;
 
-    /// <param name="stored">With the prefix of its application.</param>
+    /// <summary>Counts a call on a key, if it is picked for the sample.</summary>
+    /// <param name="stored">The key, including the prefix of its application.</param>
     public void Count(Key stored, bool isWrite)
     {
         if (random.Next(OneIn) != 0) return;
@@ -36,6 +48,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
         }
     }
 
+    /// <summary>Returns the busiest keys, with their estimated reads and writes a second.</summary>
     /// <returns>Null unless the grant is an admin's: the names of keys may be secrets.</returns>
     public IReadOnlyList<BusyKey>? Busiest(Grant grant)
     {

@@ -1,18 +1,23 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Keeps the workers of a sequence from getting the entries of another one whose prefix begins the same way. Those of
-/// "q10" even sort among those of "q1".
+/// Keeps the workers of a sequence from getting the entries of another one whose prefix begins the same way. The
+/// entries of "q10" even sort among those of "q1".
 /// </summary>
-/// <param name="isSequence">Whether a prefix has a head.</param>
+/// <param name="isSequence">
+/// Tells whether a prefix is a sequence, that is, whether a key holds its last position.
+/// </param>
 internal sealed class NestedSequences(
     ListQuery query, Func<ListQuery, ValueTask<ListResult>> list, Func<string, ValueTask<bool>> isSequence)
 {
-    /// <summary>Pages begin small, because the wanted key is usually near.</summary>
+    /// <summary>
+    /// The size of the first page of the search. It is small, because the wanted key is usually near.
+    /// </summary>
     private const int FirstPage = 16;
 
     private (string? Prefix, bool IsSequence) _last;
 
+    /// <summary>Skips the entries of other sequences when a worker asks for its next key.</summary>
     /// <param name="offered">What the store has chosen for <see cref="ListMode.Next"/>.</param>
     /// <returns>The offered key; if it belongs to another sequence, the first key that does not.</returns>
     public async ValueTask<ListResult> SkipAsync(ListResult offered)

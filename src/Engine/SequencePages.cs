@@ -1,13 +1,13 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Keeps a listing of a sequence from passing over an entry. A listing is no snapshot: it may look for a key just
-/// before that key is committed, and then find a later one. But when it has found an entry, all lower ones are
-/// committed. So where positions are missing, the range up to the last entry is listed once more.
+/// Keeps a listing of a sequence from skipping an entry. A listing is not a snapshot: it may look for a key just before
+/// that key is committed, and then find a later one. But when it has found an entry, all lower ones are committed. So
+/// where positions are missing, the range up to the last entry is listed once more.
 /// </summary>
 internal static class SequencePages
 {
-    /// <summary>Whether the page has positions of its prefix, and may lack one that is committed by now.</summary>
+    /// <summary>Whether the page skips a position of the sequence, whose entry may have been committed since.</summary>
     public static bool MayHaveGap(ListQuery query, ListResult page)
     {
         if (query is not { Mode: ListMode.Keys, Descending: false, Prefix.Length: > 0 } || page.Error is not null)
@@ -21,11 +21,13 @@ internal static class SequencePages
         long? PositionOf(string? key) => key is null ? null : SequenceKeys.PositionOf(query.Prefix, key);
     }
 
-    /// <param name="page">What the query has returned.</param>
+    /// <summary>Lists the range up to the page's last entry again, to fill its gaps.</summary>
+    /// <param name="page">The page that the query returned first.</param>
     public static async ValueTask<ListResult> SettleAsync(
         ListQuery query, ListResult page, Func<ListQuery, ValueTask<ListResult>> list)
     {
-        // Its cursor may be beyond entries that were not committed yet, which only a later entry can tell.
+        // An empty page's cursor may be beyond entries that were not committed yet. Only a later entry proves that they
+        // are, so find one.
         while (page is { Keys: [], Cursor: { } cursor, Error: null })
             page = await list(query with { After = cursor, Limit = 1 });
         if (page.Keys is not [.., var last]) return page;

@@ -3,22 +3,28 @@ using System.Buffers.Binary;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Pushes onto one sequence as one transaction. It locks the head, which names the keys of the entries, then those
-/// keys, and writes them all: so positions are committed in order, and none is used twice.
+/// Commits a group of pushes onto one sequence as one transaction. It locks the head (the key that holds the last
+/// position), then the keys of the new entries, and writes them all. So positions are committed in order, and none is
+/// used twice.
 /// </summary>
 /// <remarks>
-/// The head of a busy sequence would forget an id within milliseconds. So each id has a key of its own, whose tombstone
-/// keeps the position for a retry: no listing or backup shows it, and it is erased like any other.
+/// A key remembers only its last few operation ids, so the head of a busy sequence would forget one within
+/// milliseconds. So each id has a key of its own, whose tombstone keeps the position for a retry: no listing or backup
+/// shows it, and it is erased like any other.
 /// </remarks>
-/// <param name="pushes">Each has passed the checks for its own caller.</param>
+/// <param name="pushes">The pushes, each already checked against its own caller's permissions and limits.</param>
 internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<Push> pushes)
 {
     /// <summary>
-    /// Followed by a hash of prefix and id. The receipt is the position and the fingerprint, big-endian.
+    /// The prefix of the keys that record each push's result for its retries. It is followed by a hash of the
+    /// sequence's prefix and the operation id. The record is the position and the request's fingerprint, big-endian.
     /// </summary>
     private const string Receipts = "_receipts/";
 
-    /// <summary>Each takes two keys, beside the head.</summary>
+    /// <summary>
+    /// The maximum number of pushes in one transaction. Each needs up to two keys, and the sequence's last position
+    /// needs one more.
+    /// </summary>
     private const int MaxPushes = (Limits.TransactionKeys - 1) / 2;
 
     /// <summary>
@@ -27,7 +33,8 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private const int MaxBytes = Limits.ValueBytes / 2;
 
     /// <summary>
-    /// Each one starts after the highest key, so only a program that numbers keys as well uses them up.
+    /// The maximum number of attempts to find free positions. Each starts after the highest existing key, so they run
+    /// out only if another program writes numbered keys under the same prefix.
     /// </summary>
     private const int MaxTries = 4;
 
@@ -37,10 +44,16 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private readonly Key _head = Key.From(SequenceKeys.HeadOf(prefix.Text));
     private readonly Result<WriteResult>[] _results = new Result<WriteResult>[pushes.Count];
 
-    /// <summary>What receipts have shown. It holds even if the other pushes fail, as on a full disk.</summary>
+    /// <summary>
+    /// For each push that is a retry, the result of its earlier attempt. It stands even if the other pushes fail, as on
+    /// a full disk.
+    /// </summary>
     private readonly WriteResult?[] _earlier = new WriteResult?[pushes.Count];
 
-    /// <summary>Head and receipts are outside the prefix, which is all that a grant has to cover.</summary>
+    /// <summary>
+    /// The unrestricted caller that runs the transaction. A client needs permission only for the sequence's prefix, but
+    /// the last position and the retry records are stored outside it.
+    /// </summary>
     private readonly Caller _caller = new(Checked, DoorRules.Default)
     {
         Application = pushes[0].Caller.Application,
@@ -51,10 +64,16 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <summary>The highest position among the existing keys; null: they have not been listed.</summary>
     private long? _highest;
 
-    /// <summary>The last decision wrote nothing, because the head is missing or a key above it exists.</summary>
+    /// <summary>
+    /// Whether the last attempt wrote nothing, because the stored last position is missing or an entry beyond it
+    /// already exists.
+    /// </summary>
     private bool _isHeadBehind;
 
-    /// <summary>A retry waits for the next transaction, which finds the receipt.</summary>
+    /// <summary>
+    /// Whether another push fits into a transaction. A retry of a push in the same group does not: it waits for the
+    /// next transaction, which finds the recorded result.
+    /// </summary>
     public static bool HasRoom(List<Push> group, Push next) => group.Count < MaxPushes
         && group.Append(next).Sum(push => push.Put.Value!.Bytes.Length) <= MaxBytes
         && !(next.HasId && group.Exists(push => push.Put.Id == next.Put.Id));
@@ -83,14 +102,16 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         return _results;
     }
 
-    /// <returns>The position after which to continue; null if the head does not tell one.</returns>
+    /// <returns>The position after which to continue; null if it is unknown, not a number, or too high.</returns>
     private long? LastOf(KeyState head) =>
         (head.Value is { } value ? SequenceKeys.PositionIn(value) : _highest) is { } last
         && Math.Max(last, _highest ?? 0) is var highest and <= long.MaxValue - MaxPushes
             ? highest
             : null;
 
-    /// <summary>An entry for each push, and then a receipt for each that has an id.</summary>
+    /// <summary>
+    /// The further keys to lock: an entry for each push, and then a retry record for each push that has an id.
+    /// </summary>
     private List<Key> KeysAfter(long last) =>
     [
         .. Enumerable.Range(1, pushes.Count).Select(i => Key.From(SequenceKeys.KeyAt(prefix.Text, last + i))),
@@ -131,6 +152,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         return new(updates);
     }
 
+    /// <summary>Looks up the result of an earlier attempt at a push.</summary>
     /// <returns>Null if no earlier attempt of the push has committed.</returns>
     private WriteResult? Earlier(Push push, KeyState key)
     {
@@ -152,8 +174,11 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         return new(bytes, Value.Binary);
     }
 
-    /// <summary>An import, or the restore of a prefix, brings entries without their head.</summary>
-    /// <returns>Null if it has succeeded.</returns>
+    /// <summary>
+    /// Finds the highest position among the existing keys. An import, or the restore of a prefix, creates entries
+    /// without updating the sequence's last position.
+    /// </summary>
+    /// <returns>The failure; null on success.</returns>
     private async Task<WriteResult?> FindHighestAsync()
     {
         var query = new ListQuery(prefix.Text, null, MaxPushes)

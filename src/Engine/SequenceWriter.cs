@@ -1,26 +1,30 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Pushes values onto sequences. Those that wait for one sequence share a transaction, in the order of their arrival.
+/// Pushes values onto sequences. Pushes that wait for the same sequence share a transaction, in the order of their
+/// arrival.
 /// </summary>
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
 public sealed class SequenceWriter(StoreEngine engine)
 {
     private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("The pushes before it have taken too long.");
+        new WriteResult.NotApplied("The push timed out while waiting for earlier pushes to the same sequence.");
 
     /// <summary>The waiting pushes, by the stored prefix.</summary>
     private readonly Lanes<Key, Push> _lanes = new(SequenceTransaction.HasRoom);
 
-    /// <summary>The prefix as a key, if the caller can have a sequence with it.</summary>
+    /// <summary>Validates a sequence's prefix for this caller, and returns it as a key.</summary>
     public Result<Key> KeyOf(Caller caller, string prefix) =>
         SequenceKeys.ProblemOf(prefix) is { } problem ? new Refusal.Invalid(problem)
         : engine.KeyOf(caller, SequenceKeys.KeyAt(prefix, 1), mustExist: false).Refusal is { } refusal ? refusal
         : Key.From(prefix);
 
-    /// <param name="prefix">From <see cref="KeyOf"/>.</param>
-    /// <param name="put">The value and its expiry. If it has an id, a retry gets the position of the first.</param>
-    /// <returns>If committed, its number is the position.</returns>
+    /// <summary>Stores a value at the next position of a sequence.</summary>
+    /// <param name="prefix">The sequence's prefix, from <see cref="KeyOf"/>.</param>
+    /// <param name="put">
+    /// The value and its expiry. If it has an id, a retry gets the position of the first attempt.
+    /// </param>
+    /// <returns>The result. If it is Committed, its number is the new position.</returns>
     public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
     {
         if ((engine.RefusalOf(caller, prefix, put) ?? RefusalOf(put)) is { } refusal)
@@ -52,7 +56,10 @@ public sealed class SequenceWriter(StoreEngine engine)
         if (unnoted.Count > 0) await CommitApartAsync(prefix, unnoted);
     }
 
-    /// <summary>A retry that finds no room in the retry log fails alone, and not with its group (rule R104).</summary>
+    /// <summary>
+    /// Commits a group's first attempts together and its retries one by one, so that a retry that finds the retry log
+    /// full does not fail the others (rule R104).
+    /// </summary>
     private async Task CommitApartAsync(Key prefix, List<Push> group)
     {
         var firstAttempts = group.FindAll(push => push.Put.RepeatAge == TimeSpan.Zero);
@@ -61,7 +68,7 @@ public sealed class SequenceWriter(StoreEngine engine)
     }
 }
 
-/// <summary>A value that waits for its position.</summary>
+/// <summary>A queued request to append a value to a sequence.</summary>
 internal sealed class Push(Caller caller, Change put, TimeProvider time)
     : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
 {
@@ -73,7 +80,7 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
 
     public bool HasId => put.Id != default;
 
-    /// <summary>The put, with the age that a retry has by now.</summary>
+    /// <summary>The write, with the time spent in the queue added to its age if it is a retry.</summary>
     public Change Aged => put.After(Waited);
 
     public TimeSpan Waited => time.GetElapsedTime(_since);

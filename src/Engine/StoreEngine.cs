@@ -5,13 +5,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The store of one node as every door calls it. It decides who may, which keys a caller can name, and whether the node
-/// has room, for all doors alike. Calls on many keys are built on these, in Operations and Drafts.
+/// The entry point to a node's store for all client interfaces. It checks permissions, key names and capacity in the
+/// same way for each. The operations in the Operations and Drafts folders are built on it.
 /// </summary>
 /// <remarks>A canceled change may have taken effect.</remarks>
-/// <param name="time">The time of day is that of the store (rule R46).</param>
-/// <param name="system">Has the tokens; null, as in a cluster without TLS: everything is allowed.</param>
-/// <param name="audit">Gets the lines of the <see cref="AuditLog"/>.</param>
+/// <param name="time">The clock, whose time of day is the one by which keys expire (rule R46).</param>
+/// <param name="system">
+/// The store that holds the access tokens. If null, as in a cluster without TLS, everything is allowed.
+/// </param>
+/// <param name="audit">The logger for the <see cref="AuditLog"/>.</param>
 public sealed class StoreEngine(
     INodeStore store, IWatchable watches, OperationIdAllocator ids, LimitOptions options, TimeProvider time,
     ISystemStore? system = null, ILogger? audit = null) : IDisposable
@@ -36,14 +38,21 @@ public sealed class StoreEngine(
     public KeySampler Sampler { get; } = new(time, Random.Shared);
 #pragma warning restore RS0030
 
-    /// <summary>The writer of sequences. All doors use it, so that their pushes share transactions.</summary>
+    /// <summary>
+    /// The writer of sequences. All client interfaces use it, so that their pushes share transactions.
+    /// </summary>
     public SequenceWriter Sequences => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
-    /// <summary>For the operations of this project that name stored keys themselves.</summary>
+    /// <summary>
+    /// The underlying store, without any checks, for the engine's operations that work with stored key names.
+    /// </summary>
     internal INodeStore Store => store;
 
-    /// <summary>The key of this name, if the caller can have one. Its grant is checked when the key is used.</summary>
-    /// <param name="mustExist">The call reads or deletes: it may name a legacy key.</param>
+    /// <summary>Validates a key name for this caller. Permissions are checked later, when the key is used.</summary>
+    /// <param name="mustExist">
+    /// True for a read or delete, which may name a legacy key: one below the reserved "_/" that the first release
+    /// accepted.
+    /// </param>
     public Result<Key> KeyOf(Caller caller, string name, bool mustExist)
     {
         if (!Key.TryCreateExisting(name, out var key, out var error)) return new Refusal.NotAKey(name, error);
@@ -52,7 +61,8 @@ public sealed class StoreEngine(
 
     public int MaxValueBytes(Caller caller) => caller.Rules.HasNodeLimits ? Options.MaxValueBytes : Limits.ValueBytes;
 
-    /// <returns>Null if the caller may store so many bytes as one value.</returns>
+    /// <summary>Checks the length of a value against the caller's limit.</summary>
+    /// <returns>The refusal; null if the length is allowed.</returns>
     public Refusal? RefusalOfLength(Caller caller, long bytes) =>
         MaxValueBytes(caller) is var limit && bytes > limit ? new Refusal.ValueTooLong(limit) : null;
 
@@ -62,7 +72,8 @@ public sealed class StoreEngine(
             ? refusal
             : await store.GetAsync(Sampled(caller, key, isWrite: false), consistency, cancellation);
 
-    /// <param name="change">Without an id it gets a new one.</param>
+    /// <summary>Validates a change of one key, and applies it.</summary>
+    /// <param name="change">The change. It gets a new operation id if it has none.</param>
     public ValueTask<Result<WriteResult>> ChangeAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
@@ -78,10 +89,12 @@ public sealed class StoreEngine(
     public TimeSpan Grace => store.Grace;
 
     /// <summary>
-    /// Checks the grant for every key and the limits of a transaction. Its decision has to check the values that it
-    /// writes: Transactions and DraftTransaction do.
+    /// Runs a transaction, after checking its limits and the permission for every key. The plan's callback must itself
+    /// validate the values that it writes, as Transactions and DraftTransaction do.
     /// </summary>
-    /// <param name="plan">With the keys as the caller names them. Without an id it gets a new one.</param>
+    /// <param name="plan">
+    /// The plan, with the keys as the caller names them. It gets a new operation id if it has none.
+    /// </param>
     /// <returns>See <see cref="INodeStore.TransactAsync"/>.</returns>
     public async ValueTask<Result<WriteResult>> TransactAsync(
         Caller caller, TransactionPlan plan, CancellationToken cancellation)
@@ -134,19 +147,19 @@ public sealed class StoreEngine(
         Caller caller, long epoch, CancellationToken cancellation) =>
         AdmitClear(caller) is { } refusal ? refusal : await store.ClearEpochAsync(epoch, cancellation);
 
-    /// <summary>One page, as the store returns it.</summary>
+    /// <summary>Lists one page of keys. The page may be shorter than the limit even if more keys follow.</summary>
     public async ValueTask<Result<ListResult>> ListAsync(Caller caller, ListQuery query, CancellationToken cancellation)
     {
         if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
-        // One key takes what a read takes, so all workers of a queue may ask at the same time.
+        // Listing one key costs no more than a read, so all workers of a queue may ask at the same time.
         var needsSlot = query.Limit > 1;
         if (needsSlot && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
-        // Without a reservation, the caller has its slot for this page only.
+        // Without a reservation, the caller counts toward the listing limit only while this page is read.
         var ownsSlot = caller.Reservation is null && (needsSlot || caller.Rules.WaitsForRoom);
         if (ownsSlot && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
         {
             if (caller.Rules.WaitsForRoom) return Overloaded;
-            // The doors inside Orleans throw a refusal as the caller's mistake, but retry a page that has failed.
+            // The grains and the embedded client throw a refusal as the caller's mistake, but a failed page is retried.
             return new ListResult([], null, Overloaded.Message);
         }
         try
@@ -172,7 +185,10 @@ public sealed class StoreEngine(
         }
     }
 
-    /// <summary>The grant is checked once: a door that keeps a watch open asks <see cref="Access"/> again.</summary>
+    /// <summary>
+    /// Opens a watch. Permissions are checked only now, so an interface that keeps the watch open must recheck them
+    /// with <see cref="Access"/>.
+    /// </summary>
     public async ValueTask<Result<WatchOpening>> WatchAsync(
         Caller caller, WatchQuery query, CancellationToken cancellation)
     {
@@ -190,7 +206,10 @@ public sealed class StoreEngine(
     internal static Key Stored(Caller caller, Key key) =>
         caller.Application is { } name ? Applications.Stored(name, key) : key;
 
-    /// <summary>The store lists and watches system keys for a prefix that is one of theirs (rule R51).</summary>
+    /// <summary>
+    /// Checks that a prefix is valid and that the caller may read it. A system prefix is refused, because the store
+    /// would list and watch the system keys under it (rule R51).
+    /// </summary>
     internal static Refusal? RefusalOfPrefix(Caller caller, string prefix) => caller.Lacks(Role.Read, prefix)
         ?? (prefix.Length == 0 || Key.TryCreateExisting(prefix, out _, out var error)
             ? null
@@ -206,7 +225,10 @@ public sealed class StoreEngine(
     private static Refusal? RefusalOfClear(Caller caller) =>
         caller.Lacks(Role.Admin) ?? (caller.Application is null ? null : new Refusal.Invalid(Applications.NoClear));
 
-    /// <summary>No caller names a system key (rule R51), and an application never had legacy keys.</summary>
+    /// <summary>
+    /// Checks a key's name and length. System keys are always refused (rule R51). Legacy keys below "_/" may only be
+    /// read, deleted or restored, and not within an application, which never had any.
+    /// </summary>
     internal Refusal? RefusalOf(Caller caller, Key key, bool mustExist)
     {
         if (key.IsSystem || (key.IsLegacy && !(mustExist && caller.Application is null)))
@@ -218,6 +240,7 @@ public sealed class StoreEngine(
             : null;
     }
 
+    /// <summary>Checks the permission, key and value size of a change.</summary>
     /// <remarks>
     /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
     /// instead, while memory is scarce.
@@ -229,7 +252,8 @@ public sealed class StoreEngine(
         ?? (change.Operation.Returns == Returns.Value && caller.Reservation?.IsScarce == true ? Overloaded : null);
 
     /// <summary>
-    /// The further keys of a transaction cannot be refused in advance, so its author must not name others.
+    /// Wraps the callback that adds keys to a running transaction, mapping them to their stored names. These keys
+    /// cannot be checked in advance, so a forbidden one is a bug and throws.
     /// </summary>
     private static Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>> Stored(
         Caller caller, Func<IReadOnlyList<KeyState>, IReadOnlyList<Key>> moreKeys) => states =>
@@ -239,6 +263,7 @@ public sealed class StoreEngine(
             : Stored(caller, key)),
     ];
 
+    /// <summary>Counts the call for the statistics on busy keys, and maps the key to its stored name.</summary>
     /// <returns>The stored key.</returns>
     private Key Sampled(Caller caller, Key key, bool isWrite)
     {
@@ -247,13 +272,19 @@ public sealed class StoreEngine(
         return stored;
     }
 
-    /// <summary>Whether the prefix has a head. Keys that a program numbers itself need no second listing.</summary>
+    /// <summary>
+    /// Whether the prefix may be a sequence, judging by the key that holds its last position. Keys that a program
+    /// numbers itself need no second listing to fill gaps.
+    /// </summary>
     private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
         KeyOf(caller with { Rules = DoorRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
         { Refusal: null, Value: var head }
         && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;
 
-    /// <summary>The store's condition holds for a value that is overdue; a read lets that value expire.</summary>
+    /// <summary>
+    /// Reads the key before applying the change. The read deletes an expired value, which would otherwise still satisfy
+    /// the condition that the key exists.
+    /// </summary>
     private async ValueTask<Result<WriteResult>> ExpireAndApplyAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation) =>
         await store.GetAsync(Stored(caller, key), Consistency.Linearizable, cancellation) switch
@@ -263,7 +294,10 @@ public sealed class StoreEngine(
             _ => await ApplyAsync(caller, key, change, cancellation),
         };
 
-    /// <summary>Measures how long the change takes, if it counts in the budgets: their limit depends on that.</summary>
+    /// <summary>
+    /// Sends a validated change to the store. If it is subject to admission control, its latency is measured to adapt
+    /// the write limit.
+    /// </summary>
     private async ValueTask<Result<WriteResult>> ApplyAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {

@@ -5,10 +5,13 @@ using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Grains;
 
-/// <summary>The calls of an Orleans client on one key, whichever grain it names.</summary>
+/// <summary>Implements an Orleans client's single-key calls, for both the key grain and the store grain.</summary>
 internal static class ClientCalls
 {
-    /// <summary>A client of a gateway may do everything. With TLS it has a certificate of the cluster.</summary>
+    /// <summary>
+    /// The caller that represents every Orleans client. It has all permissions; with TLS, a client needs a certificate
+    /// of the cluster to connect.
+    /// </summary>
     public static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
 
     public static async Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation)
@@ -44,7 +47,8 @@ internal static class ClientCalls
     public static Activity? Trace([CallerMemberName] string method = "") =>
         NodeTraces.EnterGateway(method, StoreContext.Trace);
 
-    /// <exception cref="ArgumentException">No client can name such a key.</exception>
+    /// <summary>Validates a key name.</summary>
+    /// <exception cref="ArgumentException">The name is not a valid key for a client.</exception>
     public static Key KeyOf(StoreEngine engine, string key, bool mustExist)
     {
         ArgumentNullException.ThrowIfNull(key);

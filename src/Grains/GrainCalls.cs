@@ -8,15 +8,18 @@ using OrleansKv.Replication.Operations;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// How the node calls the grains of its silo, while the silo is active. Nodes call only their own grains: operations
-/// from other nodes arrive in the stream between the replicas. So no call that this node could still answer is lost
-/// with another silo.
+/// Sends the node's calls to the key grains of its own silo, while the silo is active. Nodes call only their own
+/// grains: operations from other nodes arrive in the stream between the replicas. So no call that this node could still
+/// answer is lost with another silo.
 /// </summary>
 internal sealed class GrainCalls(
     ReplicaHost host, IGrainFactory grains, GrainInterfaceTypeResolver types, ActiveNodes nodes)
     : IKeyGrains, ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>Looked up once: a lookup by attributes on every call would cost as much as the call.</summary>
+    /// <summary>
+    /// The interface type of the key grain, cached because resolving it from attributes would cost as much as each
+    /// call.
+    /// </summary>
     private readonly GrainInterfaceType _interface = types.GetGrainInterfaceType(typeof(ILocalKeyGrain));
 
     public NodeSet ActiveSilos => nodes.Nodes;

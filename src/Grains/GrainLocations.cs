@@ -8,15 +8,16 @@ using OrleansKv.Replication;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Computes where the store's grains are. Orleans asks it as its cache of locations, so the answer is known
+/// Computes where the store's grains are. It stands in for Orleans' directory cache, so the answer is known
 /// immediately, even for a key whose grain is not active: the silo that gets the call activates it.
 /// </summary>
 internal sealed class GrainLocations(ReplicaHost host, ActiveNodes nodes, ILocalSiloDetails local)
     : IGrainDirectoryCache, IPlacementDirector
 {
-    /// <summary>Nothing is stored.</summary>
+    /// <summary>Always empty, because locations are computed and never stored.</summary>
     public IEnumerable<(GrainAddress ActivationAddress, int Version)> KeyValues => [];
 
+    /// <summary>Computes the silo of one of the store's grains.</summary>
     /// <returns>False for Orleans' own grains, which it places itself.</returns>
     public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
     {

@@ -15,8 +15,8 @@ namespace OrleansKv.Grains;
 public static class GrainsHosting
 {
     /// <summary>
-    /// A call that arrives at a grain that is deactivating is forwarded to the next activation. If it were dropped, its
-    /// operation would wait until the node takes it back.
+    /// How often Orleans may forward a call from a deactivating grain to its next activation. If the call were dropped,
+    /// its operation would stall until the node gives up on the grain.
     /// </summary>
     private const int MaxForwards = 16;
 
@@ -26,8 +26,8 @@ public static class GrainsHosting
     private const int CachedLocations = 1000;
 
     /// <summary>
-    /// Adds the store's grains to a silo whose name is the node's, around this node's replica. While the silo is
-    /// active, the replica's store calls them.
+    /// Registers the store's grains, backed by this node's replica, in a silo that is named after the node. While the
+    /// silo is active, the replica's store calls them.
     /// </summary>
     /// <param name="view">The status that the node reports, through every interface.</param>
     /// <param name="store">Tells the silos of this store from those of others.</param>

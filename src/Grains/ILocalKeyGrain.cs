@@ -3,7 +3,8 @@ using OrleansKv.Replication.Operations;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// A key's grain as its own node calls it. The calls have no reply message: each argument carries its own way back.
+/// The interface through which a node calls a key grain in its own silo. The calls are one-way: results return through
+/// the argument objects.
 /// </summary>
 [Alias("OrleansKv.LocalKey")]
 internal interface ILocalKeyGrain : IGrainWithStringKey

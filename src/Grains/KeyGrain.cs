@@ -9,8 +9,8 @@ using OrleansKv.Replication.Operations;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// One key: it holds the key's value and its proposer, answers gets and proposes changes. A second activation, here or
-/// on another node, costs speed, never correctness.
+/// The grain of one key. It holds the key's value and its proposer, answers gets and proposes changes. A second
+/// activation, here or on another node, costs speed, never correctness.
 /// </summary>
 [Reentrant]
 [RendezvousPlacement]
@@ -21,7 +21,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
 {
     private KeyHome? _home;
 
-    /// <summary>Saves the node a new reference for each call.</summary>
+    /// <summary>A reference to this grain, cached so that the node need not create one for each call.</summary>
     public ILocalKeyGrain Reference => field ??= this.AsReference<ILocalKeyGrain>();
 
     private KeyHome Home => _home ?? throw new InvalidOperationException("The grain is not active.");
@@ -36,7 +36,10 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
         return Task.CompletedTask;
     }
 
-    /// <summary>Orleans may create the next activation before it disposes this one.</summary>
+    /// <summary>
+    /// Detaches from the key's state right away, because Orleans may create the next activation before it disposes this
+    /// one.
+    /// </summary>
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         Dispose();
@@ -48,7 +51,9 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
         if (_home is not null) host.Proposers.Cache.Detach(_home, this);
     }
 
-    /// <summary>Begins an operation. If the key belongs to another node, the activation then ends.</summary>
+    /// <summary>
+    /// Passes an operation to the key's proposer. If another node owns the key, the grain then deactivates.
+    /// </summary>
     public void Propose(Local<ProposerCall> proposal)
     {
         if (proposal.Value is { } call) Home.Propose(call);
@@ -64,7 +69,10 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     {
     }
 
-    /// <summary>A client's call passes the engine like every other, and returns here if this is the owner.</summary>
+    /// <summary>
+    /// Reads the key for a client. Like any request, the call goes through the engine, which calls back into this grain
+    /// if this node owns the key.
+    /// </summary>
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
         ClientCalls.GetAsync(engine, Home.Key.Text, cancellationToken);
 
@@ -76,11 +84,16 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken) =>
         ClientCalls.ChangeAsync(engine, Home.Key.Text, change, cancellationToken);
 
-    /// <summary>An activation in progress holds its own lock, and must not take that of another.</summary>
+    /// <summary>
+    /// Deactivates the grain from a pool thread. The caller may be another grain that is activating, which holds its
+    /// own lock and must not take this one's.
+    /// </summary>
     void IKeyActivation.Evict() =>
         ThreadPool.UnsafeQueueUserWorkItem(static grain => grain.Deactivate(), this, preferLocal: false);
 
-    /// <summary>Runs on a thread of the pool, where an exception would end the process.</summary>
+    /// <summary>
+    /// Requests deactivation, and ignores failures, because an exception on a pool thread would end the process.
+    /// </summary>
     private void Deactivate()
     {
         try

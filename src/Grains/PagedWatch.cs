@@ -1,6 +1,9 @@
 namespace OrleansKv.Grains;
 
-/// <summary>An open watch from which pages are taken. It outlives a page if the watch skips renewals.</summary>
+/// <summary>
+/// An open watch whose events an Orleans client fetches in pages. It stays open between pages only if the watch skips
+/// TTL renewals.
+/// </summary>
 internal sealed class PagedWatch : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();

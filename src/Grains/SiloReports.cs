@@ -6,17 +6,19 @@ using OrleansKv.Replication;
 
 namespace OrleansKv.Grains;
 
-/// <summary>The part of a node's status that only a cluster with silos has.</summary>
+/// <summary>Adds the Orleans-specific parts to a node's status: silos, gateways and key ownership.</summary>
 public static class SiloReports
 {
     /// <summary>
-    /// The share of a node among each set of owners that it has seen, of which there are few. Estimating a share costs
-    /// several gets, and every client polls the status.
+    /// Caches the fraction of keys that a node owns, for each of the few sets of owners it has seen. An estimate costs
+    /// as much as several gets, and every client polls the status.
     /// </summary>
     private static readonly ConcurrentDictionary<(NodeId Node, NodeSet Owners), double> Shares = new();
 
-    /// <summary>Adds the owners of keys and the gateways, by which clients follow the cluster, and the silos.</summary>
-    /// <param name="membership">Null while this node's silo is not up.</param>
+    /// <summary>
+    /// Adds each node's silo and gateway, and the nodes that own keys. Clients track the cluster by the last two.
+    /// </summary>
+    /// <param name="membership">Orleans' view of the silos; null while this node's silo is not up.</param>
     public static ClusterStatus WithSilos(
         this ClusterStatus status, ReplicaHost host, IReadOnlyDictionary<NodeId, NodeAddress> nodes,
         ClusterMembershipSnapshot? membership)
@@ -47,7 +49,9 @@ public static class SiloReports
     private static double ShareOf(NodeId node, NodeSet owners) =>
         Shares.GetOrAdd((node, owners), static asked => Rendezvous.ShareOf(asked.Node, asked.Owners.ToArray()));
 
-    /// <summary>Orleans advertises the port of a gateway at the IP address of its silo.</summary>
+    /// <summary>
+    /// Returns the gateway address that Orleans advertises: the silo's IP address with the gateway's port.
+    /// </summary>
     private static string Advertised(IPEndPoint silo, string gateway)
     {
         var address = $"{silo}";

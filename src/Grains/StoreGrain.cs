@@ -7,7 +7,8 @@ using OrleansKv.Grains.Placement;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Every node has its own, so that no directory lookup is needed, which could go to a dead silo.
+/// The grain at which Orleans clients' calls enter the store. Every node has its own, so calls need no directory
+/// lookup, which could go to a dead silo.
 /// </summary>
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
@@ -72,7 +73,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public async Task<KeyWrite> ClearEpochAsync(long epoch, CancellationToken cancellationToken)
     {
         using var span = ClientCalls.Trace();
-        if (epoch < 0) throw new ArgumentException("An epoch is not negative.", nameof(epoch));
+        if (epoch < 0) throw new ArgumentException("The epoch must not be negative.", nameof(epoch));
         cancellationToken.ThrowIfCancellationRequested();
         return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow());
     }

@@ -13,14 +13,19 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
     private const int MaxEvents = 128;
     private const int MaxBytes = 1024 * 1024;
 
-    /// <summary>Each waiting call lengthens the next wait by this, so idle watches make 500 calls a second.</summary>
+    /// <summary>
+    /// The long-poll time added for each waiting call, so that all idle watches together make about 500 calls a second.
+    /// </summary>
     private static readonly TimeSpan WaitPerCall = TimeSpan.FromMilliseconds(2);
 
     private readonly WatchSessions _sessions = new(engine.Time);
     private readonly CancellationTokenSource _stopping = new();
     private int _calls;
 
-    /// <summary>Leaves the grain's scheduler, where the calls of other clients would wait behind the watches.</summary>
+    /// <summary>
+    /// Waits for the next page of a watch. It runs outside the grain's scheduler, so that watches do not delay other
+    /// clients' calls.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The client no longer waits for the page.</exception>
     public Task<WatchPage> NextAsync(KeyWatch ask, CancellationToken cancellationToken) =>
         Task.Run(() => OpenAndServeAsync(ask, cancellationToken), cancellationToken);
@@ -30,7 +35,10 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
 
     public void Dispose() => _stopping.Dispose();
 
-    /// <summary>A session outlives its first call, so its heartbeats must suit the shortest of the waits.</summary>
+    /// <summary>
+    /// The heartbeat interval for a watch. A watch that skips renewals stays open for later calls, so it uses the
+    /// shortest wait that any of them may ask for.
+    /// </summary>
     private static TimeSpan HeartbeatOf(KeyWatch ask) => ask.SkipRenewals ? KeyWatch.ShortestWait : ask.Hold;
 
     private async Task<WatchPage> OpenAndServeAsync(KeyWatch ask, CancellationToken cancellationToken)
@@ -72,6 +80,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
         }
     }
 
+    /// <summary>Collects the events for one page.</summary>
     /// <returns>Null if the node has ended the watch; no events if not even a heartbeat came in time.</returns>
     private async Task<List<KeyEvent>?> ReadAsync(PagedWatch watch, KeyWatch ask, CancellationToken cancellationToken)
     {
@@ -87,7 +96,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
             while (page.Count < MaxEvents && bytes < MaxBytes)
             {
                 var next = watch.WaitAsync();
-                // A snapshot makes progress only from one of its own pages to the next.
+                // Keep waiting inside a snapshot, which makes progress only from one of its own pages to the next.
                 if (page.Count > 0 && !next.IsCompleted && !WatchHub.IsInSnapshot(page[^1].Token)) break;
                 if (!await next.WaitAsync(limit.Token)) return page.Count > 0 ? page : null;
                 var taken = watch.Take();

@@ -1,19 +1,23 @@
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Keeps the watches that skip renewals open between two pages: what they have delivered does not fit into a token.
-/// They count among the node's watches, which bounds them.
+/// Keeps watches that skip TTL renewals open between pages, because their record of delivered values does not fit into
+/// a resume token. They count toward the node's limit on watches.
 /// </summary>
 internal sealed class WatchSessions(TimeProvider time)
 {
-    /// <summary>How long a watch waits for its client. One that returns later gets each key's next renewal.</summary>
+    /// <summary>
+    /// How long a watch is kept for its client's next call. A client that returns later gets a new watch, which does
+    /// not skip each key's next renewal.
+    /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<Guid, (PagedWatch Watch, ITimer Expiry)> _kept = [];
 
+    /// <summary>Keeps a watch open until its client asks for the next page.</summary>
     /// <returns>
-    /// A new id for each page. Only a client that has received the page can continue, so no value counts as delivered
-    /// that was lost on its way (rule R156).
+    /// A session id that is new for each page. Only a client that received the page can continue, so a value lost in
+    /// transit never counts as delivered (rule R156).
     /// </returns>
     public Guid Keep(PagedWatch watch)
     {
@@ -25,7 +29,8 @@ internal sealed class WatchSessions(TimeProvider time)
         return id;
     }
 
-    /// <returns>Null unless the session exists, and stands exactly where the query begins.</returns>
+    /// <summary>Removes a kept watch, so that it can serve the next page.</summary>
+    /// <returns>The watch; null unless the session exists and is positioned exactly where the query begins.</returns>
     public async ValueTask<PagedWatch?> TakeAsync(Guid id, WatchQuery query)
     {
         if (Remove(id) is not { } watch) return null;

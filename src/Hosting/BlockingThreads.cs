@@ -25,7 +25,9 @@ internal sealed class BlockingThreads(string name, int maxThreads)
         new Thread(RunUntilIdle) { IsBackground = true, Name = name }.UnsafeStart();
     }
 
-    /// <summary>Begins an asynchronous loop on the caller's thread. After each await, it continues on these.</summary>
+    /// <summary>
+    /// Begins an asynchronous loop on the caller's thread. After each await, it continues on this pool's threads.
+    /// </summary>
     public Task RunLoop(Func<Task> loop)
     {
         var callers = SynchronizationContext.Current;
@@ -45,7 +47,7 @@ internal sealed class BlockingThreads(string name, int maxThreads)
         while (Take() is { } work) work();
     }
 
-    /// <returns>Null if no work has come for a while: the calling thread must then end.</returns>
+    /// <returns>The next work item; null if none has come for a while, and the calling thread must end.</returns>
     private Action? Take()
     {
         lock (_waiting)

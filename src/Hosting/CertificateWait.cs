@@ -13,15 +13,19 @@ internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvid
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A clock by which the node was down for longer than this is suspect.</summary>
+    /// <summary>The apparent downtime beyond which an expired certificate is blamed on a wrong clock.</summary>
     private static readonly TimeSpan LongDowntime = TimeSpan.FromDays(1);
 
-    /// <summary>A clock by which the certificate expired longer ago than this is suspect.</summary>
+    /// <summary>The time since a certificate's expiry beyond which the expiry is blamed on a wrong clock.</summary>
     private static readonly TimeSpan LongExpired = TimeSpan.FromDays(365);
 
     private readonly LogThrottle _warnings = new(time);
 
-    /// <param name="read">Reads the options and the certificates. So a renewal ends the wait too.</param>
+    /// <summary>Reads the node's options, and retries while the clock seems to be wrong.</summary>
+    /// <param name="read">
+    /// Reads the options and certificates. It is called for each attempt, so renewing the certificate also ends the
+    /// wait.
+    /// </param>
     /// <exception cref="StartException">Something other than the clock is wrong.</exception>
     public async Task<NodeOptions> ReadAsync(Func<NodeOptions> read, CancellationToken cancellation)
     {
@@ -40,7 +44,10 @@ internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvid
         }
     }
 
-    /// <summary>False if the certificate has most likely expired: waiting would then only hide that.</summary>
+    /// <summary>
+    /// Whether correcting the clock is likely to make the certificate valid. If it has really expired, waiting would
+    /// only hide that.
+    /// </summary>
     private bool MayPass(CertificateDatesException dates)
     {
         var now = time.GetUtcNow();

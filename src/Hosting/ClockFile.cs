@@ -5,12 +5,12 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Hosting;
 
 /// <summary>
-/// The file "last-time" in the data folder: one line with the three numbers of a <see cref="SavedReading"/>. It is no
-/// part of the store, and may be deleted.
+/// Keeps the last clock reading across restarts, in the data folder's file "last-time": one line with the three numbers
+/// of a <see cref="SavedReading"/>. It is not part of the store, and may be deleted.
 /// </summary>
 /// <remarks>
-/// The line has a fixed length and is overwritten in place, so a full disk takes it, and a crash leaves the old line or
-/// the new one. It is not synced: an older reading only makes the node more careful.
+/// The line has a fixed length and is overwritten in place, so it can be written on a full disk, and a crash leaves the
+/// old line or the new one. It is not synced: an older reading only makes the node more careful.
 /// </remarks>
 internal sealed class ClockFile(string dataFolder) : IClockMemory
 {
@@ -48,7 +48,7 @@ internal sealed class ClockFile(string dataFolder) : IClockMemory
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The store reports a disk that is full, broken or gone.
+            // Ignored, because the store reports a disk that is full, broken or gone.
         }
     }
 }

@@ -8,13 +8,15 @@ using OrleansKv.Storage;
 namespace OrleansKv.Hosting;
 
 /// <summary>
-/// The restore before the first start (rule R86). The option may stay in place for good: a folder that belongs to a
-/// cluster is never changed, and the new disk of a cluster that exists starts empty.
+/// Loads a backup into the data folder before a cluster's first start. The option can stay set permanently: a folder
+/// that belongs to a cluster is never changed, and a new disk in an existing cluster starts empty (rule R86).
 /// </summary>
-/// <param name="progress">Gets the percentage: 0 before the first step, 100 after the last. It may throw.</param>
+/// <param name="progress">
+/// Receives the percentage done: 0 before the first step, 100 after the last. It may throw.
+/// </param>
 internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int> progress, CancellationToken stop)
 {
-    /// <summary>The application that a backup with any keys must contain; null: no such check.</summary>
+    /// <summary>The application whose keys a nonempty backup must contain; null to skip this check.</summary>
     public string? Application { get; init; }
 
     /// <exception cref="StartException">The backup cannot be read.</exception>

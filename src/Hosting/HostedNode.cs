@@ -11,12 +11,15 @@ using OrleansKv.Storage;
 namespace OrleansKv.Hosting;
 
 /// <summary>
-/// A node in this process: its replica, its engine and its server for clients. The node program and the silo of an
-/// application both open it, add what is their own, and start it.
+/// A node in this process: its replica, its engine and its server for clients. Both the standalone server and an
+/// embedding application open it, add their own parts, and start it.
 /// </summary>
 internal sealed class HostedNode : IAsyncDisposable
 {
-    /// <summary>A backup folder that hangs, as a network share may, must not keep the node from stopping.</summary>
+    /// <summary>
+    /// How long a stopping node waits for a backup to end. A backup folder that hangs, as a network share may, must not
+    /// keep the node from stopping.
+    /// </summary>
     private static readonly TimeSpan BackupStop = TimeSpan.FromSeconds(2);
 
     private readonly NodeSetup _setup;
@@ -45,10 +48,13 @@ internal sealed class HostedNode : IAsyncDisposable
 
     public NodeBackups Backups { get; }
 
-    /// <summary>Null if the node has no port for clients.</summary>
+    /// <summary>The HTTP server for clients; null if the node has no port for them.</summary>
     public NodeHttp? Http { get; }
 
-    /// <summary>The ports are checked first, so that a node that cannot listen does not modify its disk.</summary>
+    /// <summary>
+    /// Opens the node without starting it. The ports are checked first, so that a node that cannot listen does not
+    /// modify its disk.
+    /// </summary>
     /// <param name="openDisk">Calls <see cref="NodeDisk.OpenAsync"/>.</param>
     /// <exception cref="StartException">An address is in use, or the folder belongs to another cluster.</exception>
     /// <exception cref="StoreException">The folder cannot be used.</exception>
@@ -61,7 +67,10 @@ internal sealed class HostedNode : IAsyncDisposable
         return new(setup, disk, noVote);
     }
 
-    /// <summary>Runs in the background, so it logs its own failures.</summary>
+    /// <summary>
+    /// Creates the cluster's first admin token, if it never had one. It runs in the background, so it logs its own
+    /// failures.
+    /// </summary>
     public static async Task CreateFirstTokenAsync(
         string token, ISystemStore store, ILogger log, TimeProvider time, CancellationToken stop)
     {
@@ -75,8 +84,9 @@ internal sealed class HostedNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Starts the replica, the backups and the HTTP server.</summary>
     /// <param name="measure">Adds the metrics, which must exist before the first operation.</param>
-    /// <exception cref="StartException">It cannot listen.</exception>
+    /// <exception cref="StartException">The node cannot listen on one of its addresses.</exception>
     public async Task StartAsync(ReplicaView view, Action measure, CancellationToken cancellation)
     {
         var (options, log, time) = (_setup.Options, _setup.Log, _setup.Time);
@@ -92,9 +102,9 @@ internal sealed class HostedNode : IAsyncDisposable
             _ = CreateFirstTokenAsync(token, Replica.SystemKeys, log, time, _stop.Token);
     }
 
-    /// <summary>Uses the addresses of a cluster file that has changed.</summary>
+    /// <summary>Applies the node addresses from a changed cluster file.</summary>
     /// <param name="hosts">Further names by which clients call the nodes.</param>
-    /// <returns>Why it cannot; null if it does.</returns>
+    /// <returns>The reason why the addresses were rejected; otherwise null.</returns>
     public string? SetNodes(IReadOnlyDictionary<NodeId, NodeAddress> nodes, IEnumerable<string> hosts)
     {
         // A node outside the cluster has no use for a file that no longer lists it.
@@ -117,23 +127,28 @@ internal sealed class HostedNode : IAsyncDisposable
 
     private bool IsVoter(NodeSet members) => members.Contains(_setup.Options.Node);
 
-    /// <summary>A node outside the cluster shows only its own status, and may not know the current voters.</summary>
+    /// <summary>
+    /// Whether a node's certificate grants access: only a voter's does. If this node is not a voter itself, it trusts
+    /// all nodes, since it may not know the voters and serves only its own status.
+    /// </summary>
     private bool TrustsNode(NodeId node) =>
         Replica.Members is var members && (members.Contains(node) || !IsVoter(members));
 }
 
-/// <summary>What the host of a node decides.</summary>
-/// <param name="Log">For the lines about the node as a whole.</param>
-/// <param name="Fatal">The node must end: its disk failed, or it is in the wrong cluster.</param>
+/// <summary>The settings and services that a host supplies to its node.</summary>
+/// <param name="Log">The logger for messages about the node as a whole.</param>
+/// <param name="Fatal">Called when the node must end: its disk failed, or it is in the wrong cluster.</param>
 internal sealed record NodeSetup(
     NodeOptions Options, ILoggerFactory Logs, ILogger Log, TimeProvider Time, Action<Exception> Fatal)
 {
     public LimitOptions Limits { get; init; } = new();
 
-    /// <summary>The threads and transports of the replica; null: a <see cref="NodeEnvironment"/>.</summary>
+    /// <summary>
+    /// The threads and transports of the replica; null for the default <see cref="NodeEnvironment"/>.
+    /// </summary>
     public INodeEnvironment? Machine { get; init; }
 
-    /// <summary>The names by which clients may call the node; null: it has no port for them.</summary>
+    /// <summary>The names by which clients may call the node; null if it has no port for clients.</summary>
     public AllowedHosts? Hosts { get; init; }
 
     /// <summary>The secret of an admin token, which is created if the cluster never had a token.</summary>

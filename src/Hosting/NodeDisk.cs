@@ -47,17 +47,18 @@ internal static class NodeDisk
 }
 
 /// <summary>
-/// Checks that a disk belongs to this cluster before it is opened for writing, by sending hellos to the running
-/// nodes. If it belongs to another one, not even its boot number is incremented.
+/// Checks with the running nodes that a disk belongs to their cluster, before it is opened for writing. Another
+/// cluster's disk is left untouched: not even its count of starts is incremented.
 /// </summary>
 public static class StartupVotersCheck
 {
-    /// <summary>A frozen peer delays the start by this long, while a majority may depend on this node.</summary>
+    /// <summary>
+    /// The timeout for each peer's answer. It is short, because a frozen peer delays the start by this long, and the
+    /// cluster may need this node for a majority.
+    /// </summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="StartException">
-    /// The disk belongs to another cluster than a serving node.
-    /// </exception>
+    /// <exception cref="StartException">The disk belongs to a different cluster than a serving node does.</exception>
     public static async Task RunAsync(NodeOptions options, StoreIdentity disk, ClusterConfiguration? stored)
     {
         var formation = new Formation(options.Node, disk.DiskId, options.Names);
@@ -65,7 +66,8 @@ public static class StartupVotersCheck
             ThrowIfRefused(formation.On(theirs, stored, iServe: false));
     }
 
-    /// <returns>The hellos of the nodes that are running.</returns>
+    /// <summary>Exchanges handshake messages with all other nodes.</summary>
+    /// <returns>The replies of the nodes that are running.</returns>
     internal static async Task<IEnumerable<Hello>> AskAllAsync(
         NodeOptions options, StoreIdentity disk, ClusterConfiguration? stored)
     {

@@ -10,10 +10,13 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;
 
-/// <summary>The threads and sockets of a real process, for its replica.</summary>
+/// <summary>Gives a replica real threads and sockets, where the simulation substitutes its own.</summary>
 public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 {
-    /// <summary>About as many background loops read the disk. More threads would only compete with requests.</summary>
+    /// <summary>
+    /// The number of threads for background work: about one for each loop that reads the disk. More threads would only
+    /// compete with requests.
+    /// </summary>
     private const int BackgroundThreads = 6;
 
     /// <summary>The threads of <see cref="DiskReads"/>, which bounds their number itself.</summary>
@@ -27,9 +30,10 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     IClockMemory? INodeEnvironment.ClockMemory =>
         Directory.Exists(options.DataFolder) ? new ClockFile(options.DataFolder) : null;
 
-    /// <summary>The replica of a node in this process; it is not started yet.</summary>
+    /// <summary>Creates the replica of a node in this process, without starting it.</summary>
     /// <param name="fatal">
-    /// The node must end: its disk failed, or it is in the wrong cluster. One line for the operator.
+    /// Called when the node must end: its disk failed, or it is in the wrong cluster. The exception has a one-line
+    /// message for the operator.
     /// </param>
     /// <param name="noVote">Why this store must not vote, whatever the peers say; null if it may.</param>
     public static ReplicaHost NewReplica(
@@ -44,7 +48,8 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
             machine ?? new NodeEnvironment(options));
 #pragma warning restore RS0030
 
-    /// <param name="hasTokens">Clients need a token or a certificate of the cluster.</param>
+    /// <summary>Creates the engine on top of a replica.</summary>
+    /// <param name="hasTokens">Whether clients need a token or a certificate of the cluster.</param>
     public static StoreEngine NewEngine(
         ReplicaHost replica, LimitOptions limits, ILogger? audit = null, bool hasTokens = false) => new(
         replica.Store, replica.Watches, replica.Ids, limits, replica.Cluster.StoreTime,

@@ -17,13 +17,15 @@ namespace OrleansKv.Hosting;
 /// <summary>The server for the clients of a node: its port, its limits, TLS, and the API over the engine.</summary>
 internal sealed class NodeHttp : IAsyncDisposable
 {
-    /// <summary>Connections that watches must leave to other requests; of fewer than twice as many, half.</summary>
+    /// <summary>
+    /// The number of connections that watches must leave for other requests, up to half of all connections.
+    /// </summary>
     private const int ConnectionsForCalls = 2048;
 
     /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long clients have to leave their connections when the node stops.</summary>
+    /// <summary>How long clients have to close their connections when the node stops.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     private readonly NodeOptions _options;
@@ -62,10 +64,10 @@ internal sealed class NodeHttp : IAsyncDisposable
         LimitedListeners.UseInKestrel(Builder.Services, _open);
     }
 
-    /// <summary>The builder, to which a host may add before <see cref="Build"/>.</summary>
+    /// <summary>The builder, to which a host may add services and listeners before <see cref="Build"/>.</summary>
     public WebApplicationBuilder Builder { get; } = WebApplication.CreateEmptyBuilder(new());
 
-    /// <summary>Valid after <see cref="Build"/>.</summary>
+    /// <summary>The server's services, available after <see cref="Build"/>.</summary>
     public IServiceProvider Services => _app!.Services;
 
     public void Build(ReplicaView view)
@@ -77,7 +79,7 @@ internal sealed class NodeHttp : IAsyncDisposable
         _app.MapKeyValueApi();
     }
 
-    /// <exception cref="StartException">It cannot listen.</exception>
+    /// <exception cref="StartException">The server cannot listen on its address.</exception>
     public async Task StartAsync(CancellationToken stop)
     {
         try
@@ -91,7 +93,9 @@ internal sealed class NodeHttp : IAsyncDisposable
         }
     }
 
-    /// <summary>First the clients leave, while the node still serves.</summary>
+    /// <summary>
+    /// Stops the server gracefully: first drains the clients' connections, while it still serves requests.
+    /// </summary>
     public async Task StopAsync()
     {
         if (!_isServing) return;

@@ -7,7 +7,9 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Hosting;
 
-/// <summary>A node as the API shows and controls it. It is ready when its replica can serve.</summary>
+/// <summary>
+/// Gives the API a node's status and its administrative operations. The node is ready when its replica can serve.
+/// </summary>
 internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups backups) : IClusterView, IClusterControl
 {
     /// <summary>The timeout of a request to change the voters: shorter than clients wait for an answer.</summary>

@@ -11,6 +11,7 @@ internal sealed class AddressWatch(IPAddress joined, Func<CancellationToken, Tas
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
+    /// <summary>Polls DNS until the silo's host name resolves to another address.</summary>
     /// <returns>Why the silo must be replaced.</returns>
     public async Task<string> UntilMovedAsync(TimeProvider time, CancellationToken cancellation)
     {

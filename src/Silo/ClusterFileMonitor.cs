@@ -7,13 +7,15 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Reads the cluster file again while the node runs, for the addresses of the other nodes and for "hosts". A file that
-/// cannot be used changes nothing.
+/// Reloads the cluster file while the node runs, to pick up changes to the other nodes' addresses and to "hosts". A
+/// file that cannot be used changes nothing.
 /// </summary>
-/// <remarks>It polls: notifications miss network file systems, and the links that Kubernetes exchanges.</remarks>
-/// <param name="started">What the node was started with.</param>
-/// <param name="read">Reads the options as the start did.</param>
-/// <param name="apply">Uses the nodes and hosts of a file; returns why it cannot, or null.</param>
+/// <remarks>
+/// It polls, because change notifications miss network file systems and the symbolic links that Kubernetes swaps.
+/// </remarks>
+/// <param name="started">The settings with which the node was started.</param>
+/// <param name="read">Reads the settings again, in the same way as at startup.</param>
+/// <param name="apply">Applies the file's nodes and hosts. Returns the reason for rejecting them, or null.</param>
 internal sealed class ClusterFileMonitor(
     NodeId node, Settings started, Func<Settings> read, Func<ClusterSettings, string?> apply, ILogger log)
 {
@@ -26,7 +28,7 @@ internal sealed class ClusterFileMonitor(
     private string _waiting = "";
     private volatile string? _problem;
 
-    /// <summary>Why the file is not used as it is now; null if it is.</summary>
+    /// <summary>Why the current cluster file was rejected; null if it is in use.</summary>
     public string? Problem => _problem;
 
     public async Task RunAsync(TimeProvider time, CancellationToken stop)

@@ -7,8 +7,8 @@ using OrleansKv.Silo.Membership;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// The node program as 'kv config check' runs it: reads the options as a start does, shows what would be used, and
-/// starts nothing.
+/// Implements 'kv config check': reads the options as a starting node does, and reports the effective values, warnings
+/// and errors without starting anything.
 /// </summary>
 internal sealed class ConfigurationCheck(Machine machine, TextWriter output, TextWriter error)
 {
@@ -59,13 +59,16 @@ internal sealed class ConfigurationCheck(Machine machine, TextWriter output, Tex
         return new(start?.Node.ToString(), [.. Options(given, file, start)], warnings, problems.Found);
     }
 
-    /// <summary>All nodes, without their certificates: each machine has only its own.</summary>
+    /// <summary>
+    /// Returns the startup arguments of every node, for validation. TLS is left out, because each machine has only its
+    /// own certificate.
+    /// </summary>
     private static IEnumerable<NodeArguments> ForEveryNode(ClusterSettings file, Settings given) =>
         file.Nodes.Keys.Select(node => new NodeArguments(
             file.Tls is null ? file : file with { Tls = null, Insecure = true }, node,
             given.Text("data") ?? OptionTable.DefaultData));
 
-    /// <summary>What the node program checks before it touches the disk.</summary>
+    /// <summary>Runs the checks that a starting node makes before it touches the disk.</summary>
     private static NodeOptions Validated(NodeArguments start)
     {
         var options = start.Options();
@@ -121,13 +124,16 @@ internal sealed record ConfigurationReport(
 /// <param name="Source">The flag, the variable or the file that has the value, or "default".</param>
 internal sealed record ReportedOption(string Name, string Value, string Source);
 
-/// <summary>Values that are allowed and that an operator may regret.</summary>
+/// <summary>Finds settings that are valid but risky or ineffective.</summary>
 internal static class OptionWarnings
 {
-    /// <summary>Milliseconds below which a grace period is short: programs retry a request for half a minute.</summary>
+    /// <summary>
+    /// The value of timing.grace, in milliseconds, below which a warning is given. Clients retry a request for half a
+    /// minute, and a retry after the grace period may be applied twice.
+    /// </summary>
     private const int ShortGrace = 60_000;
 
-    /// <returns>One line for each, which says what may happen.</returns>
+    /// <returns>One line for each risky setting, which says what may happen.</returns>
     public static IEnumerable<string> In(ClusterSettings file, Settings given)
     {
         if (file.Insecure && file.Tls is null)

@@ -3,19 +3,21 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Silo;
 
-/// <summary>How a node ends by itself, for the service manager that restarts it.</summary>
+/// <summary>The exit codes of a node that fails. They tell a service manager whether a restart can help.</summary>
 /// <remarks>docs/troubleshooting.md, Exit codes.</remarks>
 internal static class ExitCodes
 {
-    /// <summary>The reason may pass, such as a full disk or a port in use: start the node again.</summary>
+    /// <summary>The failure may be temporary, such as a full disk or a port in use: start the node again.</summary>
     public const int Failed = 1;
 
     /// <summary>Every start would end in the same way until something is changed.</summary>
     /// <remarks>EX_CONFIG of sysexits.h.</remarks>
     public const int NotRestartable = 78;
 
+    /// <summary>Returns the exit code for a fatal error.</summary>
     /// <param name="hasStarted">
-    /// Damage that a running node meets is recorded: the next start serves, without a vote.
+    /// Whether the node was already running. It has then recorded any disk damage, so a restart succeeds and serves
+    /// without voting.
     /// </param>
     public static int Of(Exception e, bool hasStarted) => e switch
     {

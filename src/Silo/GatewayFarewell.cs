@@ -4,8 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Sends the clients of a removed node's gateway to other gateways. A call that meets a closed gateway has an unknown
-/// outcome, so this one answers calls for a moment longer.
+/// Redirects the Orleans clients of a removed node's gateway to other gateways. A call that meets a closed gateway has
+/// an unknown outcome, so this one answers calls for a moment longer.
 /// </summary>
 /// <remarks>
 /// Orleans 10.4.2 tells only the clients that are connected when a silo begins to stop, and has no public way to tell
@@ -17,11 +17,14 @@ internal static class GatewayFarewell
     private const string Gateway = "Orleans.Runtime.Messaging.Gateway, Orleans.Runtime";
     private const string Grains = "Orleans.IInternalGrainFactory, Orleans.Core";
 
-    /// <summary>In this time a client tries its other gateways, and asks for the new voters.</summary>
+    /// <summary>
+    /// How long the gateway stays open: enough for a client to try its other gateways and learn the new voters.
+    /// </summary>
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <param name="silo">Still runs.</param>
+    /// <summary>Repeatedly tells the connected clients to stop using this gateway.</summary>
+    /// <param name="silo">The services of the silo, which must still be running.</param>
     public static async Task RunAsync(IServiceProvider silo, TimeProvider time)
     {
         var (gateway, grains) = (GatewayOf(Find(MessageCenter)), Find(Grains));

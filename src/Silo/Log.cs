@@ -8,7 +8,9 @@ namespace OrleansKv.Silo;
 /// </summary>
 internal static partial class Log
 {
-    /// <summary>The event id of the last line of a node that ends by itself. It is written without a logger.</summary>
+    /// <summary>
+    /// The event id of the last log line of a node that exits on a fatal error. That line is written without a logger.
+    /// </summary>
     public const int EndsByItself = 106;
 
     [LoggerMessage(100, LogLevel.Information,

@@ -4,9 +4,9 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Keeps the file to which standard output is appended below a limit: copies it to FILE.1 and truncates it in place.
-/// So what the runtime writes to the same file when the process crashes never ends up in a file that was moved away.
-/// If the old lines cannot be copied, as on a full disk, they are dropped.
+/// Rotates the log file to which standard output is appended, by copying it to FILE.1 and truncating it in place.
+/// Renaming it would send the runtime's crash output to the old file. If the copy fails, as on a full disk, the old
+/// lines are dropped.
 /// </summary>
 internal sealed class LogTrimming : IDisposable
 {
@@ -20,8 +20,11 @@ internal sealed class LogTrimming : IDisposable
         _timer = time.CreateTimer(_ => Trim(path, limit), null, Interval, Interval);
     }
 
-    /// <param name="limit">In MiB; null: no limit.</param>
-    /// <returns>Null also on systems that do not expose the path of the file: only Linux does.</returns>
+    /// <summary>Starts rotating the log file.</summary>
+    /// <param name="limit">The size limit in MiB; null for no limit.</param>
+    /// <returns>
+    /// Null if there is no limit, or if the system is not Linux, which alone exposes the file's path.
+    /// </returns>
     /// <exception cref="StartException">Standard output is not appended to a file.</exception>
     public static LogTrimming? Start(int? limit, TimeProvider time)
     {
@@ -35,7 +38,10 @@ internal sealed class LogTrimming : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>Logging must not end the node: after a failure it tries again.</summary>
+    /// <summary>
+    /// Rotates the file if it exceeds the limit. I/O errors are ignored until the next check, because logging must not
+    /// end the node.
+    /// </summary>
     internal static void Trim(string path, long limit)
     {
         try

@@ -14,7 +14,9 @@ internal static class NodeLogging
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
     private const string Source = "OrleansKv.Node";
 
-    /// <summary>The last line of a process that ends immediately: the logger might not get to write it.</summary>
+    /// <summary>
+    /// Formats the last log line of a process that exits immediately, when the logger might not get to write it.
+    /// </summary>
     public static string LastLine(DateTimeOffset now, string text, LogFormat format)
     {
         var time = now.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture);
@@ -41,7 +43,7 @@ internal static class NodeLogging
             console => console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite);
         logging.SetMinimumLevel(level);
         logging.AddFilter("OrleansKv", level);
-        // Who wants a quieter log does not mean to lose its audit lines.
+        // A quieter log level must not suppress the audit log.
         logging.AddFilter(AuditLog.Category, LogLevel.Information);
         logging.AddFilter("Microsoft", Libraries(level, LogLevel.Warning));
         // A host that fails or is stopped during its start logs a stack trace; the caller logs one line instead.
@@ -72,7 +74,10 @@ internal static class NodeLogging
         }
     }
 
-    /// <summary>At debug, warnings of libraries are logged too; at trace, their information messages.</summary>
+    /// <summary>
+    /// Returns the log level for libraries. With the node at debug, their warnings are logged; at trace, their
+    /// information messages too.
+    /// </summary>
     private static LogLevel Libraries(LogLevel level, LogLevel otherwise) => level switch
     {
         LogLevel.Trace => LogLevel.Information,

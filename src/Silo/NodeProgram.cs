@@ -13,7 +13,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// The life of a node's process: reads the arguments, starts replica, silo and API, and stops them in order.
+/// The entry point of a node's process: reads the arguments, starts replica, silo and API, and stops them in order.
 /// </summary>
 internal static class NodeProgram
 {
@@ -93,7 +93,9 @@ internal static class NodeProgram
         Log.Stopped(log, options.Node, TimeProvider.System.GetElapsedTime(since).TotalSeconds);
     }
 
-    /// <returns>Null if the node was stopped while it waited for its clock.</returns>
+    /// <returns>
+    /// The options; null if the node was stopped while it waited for the clock to make its certificate valid.
+    /// </returns>
     private static async Task<NodeOptions?> ReadOptionsAsync(NodeArguments arguments, CancellationToken stop)
     {
         var file = arguments.File;
@@ -159,8 +161,9 @@ internal static class NodeProgram
         + (silo is null ? "no silo" : $"silo {self.Silo}, gateway {self.Gateway}");
 
     /// <summary>
-    /// After a failed sync nothing more may be written, not even in an orderly stop. Only the first reason is
-    /// reported: two peers may find at the same time that this node does not belong to the cluster.
+    /// Reports a fatal error and exits the process immediately. After a failed sync nothing more may be written, not
+    /// even in an orderly stop. Only the first reason is reported: two peers may find at the same time that this node
+    /// does not belong to the cluster.
     /// </summary>
     private static void End(NodeId node, Exception e, LogFormat format)
     {
@@ -183,6 +186,7 @@ internal static class NodeProgram
         }
     }
 
+    /// <summary>The settings with which the node started, and a way to reload them.</summary>
     /// <param name="Read">Reads the options again.</param>
     private sealed record OptionSource(Settings Started, Func<Settings> Read);
 }

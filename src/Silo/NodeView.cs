@@ -6,7 +6,10 @@ using OrleansKv.Replication;
 
 namespace OrleansKv.Silo;
 
-/// <summary>A node with the state of its silo. While the silo is not up, the node proposes changes itself.</summary>
+/// <summary>
+/// Extends a node's status with the state of its silo, its Redis port and its cluster file. While the silo is not up,
+/// the node serves without grains.
+/// </summary>
 internal sealed class NodeView(
     ReplicaHost host, SiloRunner runner, StoreEngine engine, NodeBackups backups, RefusedCommands? refused = null,
     ClusterFileMonitor? file = null) : ReplicaView(host, engine, backups)
@@ -27,7 +30,9 @@ internal sealed class NodeView(
         }
     }
 
-    /// <summary>The operator may have changed the file a moment ago.</summary>
+    /// <summary>
+    /// Reloads the cluster file before a change of voters, because the operator may have just edited it.
+    /// </summary>
     protected override void BeforeChange() => file?.Check();
 
     private static string Name(SiloState silo) => silo switch

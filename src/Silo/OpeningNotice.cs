@@ -14,15 +14,16 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Shows the conversion of an old store or the load of a backup, which may take minutes: in the log, to systemd, and at
-/// the HTTP address. A node that did not listen meanwhile would look down, and an orchestrator would restart it.
+/// Reports the progress of converting an old store or loading a backup, which may take minutes: in the log, to systemd,
+/// and at the HTTP address. A node that did not listen meanwhile would look down, and an orchestrator would restart it.
 /// </summary>
 internal sealed class OpeningNotice(NodeOptions options, ILogger log, CancellationToken stop)
 {
     private const int LogStep = 10;
 
     /// <summary>
-    /// The most connections: enough for health checks and for clients that are on their way to another node.
+    /// The connection limit of the temporary server: enough for health checks, and for clients that are about to fail
+    /// over.
     /// </summary>
     private const int Connections = 200;
 
@@ -32,7 +33,9 @@ internal sealed class OpeningNotice(NodeOptions options, ILogger log, Cancellati
     private volatile int _percent;
     private volatile bool _isRestoring;
 
-    /// <summary>Up to 0.4, the command line recognizes its first words.</summary>
+    /// <summary>
+    /// The progress message. Its first words must not change, because kv 0.4 and earlier match on them.
+    /// </summary>
     private string Text => _isRestoring
         ? $"{options.Node} is restoring, {_percent} %: it loads a backup. It serves when that is done."
         : $"{options.Node} is converting, {_percent} %: its store has an older format. It serves when that is done.";

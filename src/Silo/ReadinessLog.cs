@@ -12,7 +12,7 @@ internal sealed class ReadinessLog(
     private const int Pause = 500; // milliseconds
 
     private bool _wasReady;
-    private bool _isLater;
+    private bool _hasBeenReady;
 
     public async Task RunAsync(TimeProvider time, CancellationToken stop)
     {
@@ -37,9 +37,9 @@ internal sealed class ReadinessLog(
         if (now == _wasReady) return;
         _wasReady = now;
         if (!now) Log.NotReady(log, node, problem());
-        else if (_isLater) Log.ReadyAgain(log, node);
+        else if (_hasBeenReady) Log.ReadyAgain(log, node);
         else Log.Ready(log, node);
-        _isLater = true;
+        _hasBeenReady = true;
     }
 }
 

@@ -22,11 +22,12 @@ internal static class RedisPort
             [self.HttpListener.Text, self.PeerListener.Text, self.Listen?.Silo ?? self.Silo,
             self.Listen?.Gateway ?? self.Gateway];
         if (others.OfType<string>().Any(other => new ListenAddress("", other).Port == redis.Port))
-            throw new StartException($"the Redis address {redis.Text} needs a port that the node has no other use for");
+            throw new StartException($"the Redis address {redis.Text} reuses a port of this node: choose another");
         redis.EnsureFree();
     }
 
-    /// <returns>Null if the node has no such port.</returns>
+    /// <summary>Adds the Redis listener and its services to the node's server.</summary>
+    /// <returns>The counters of refused commands; null if the node has no Redis port.</returns>
     public static RefusedCommands? Add(NodeHttp http, NodeSetup setup, ReplicaHost host, ClusterSettings settings)
     {
         var self = setup.Options.Self;

@@ -30,7 +30,7 @@ internal static class SiloFactory
     private static readonly TimeSpan LoadPause = TimeSpan.FromMinutes(1);
 
     /// <param name="address">Where other silos reach this one.</param>
-    /// <param name="closing">Closes the ports of the silo.</param>
+    /// <param name="closing">Closes the silo's ports when it is canceled.</param>
     public static async Task<IHost> BuildAsync(
         SiloSettings options, IPEndPoint address, ReplicaHost replica, StoreEngine engine, IStoreSilos store,
         IClusterView view, ILoggerFactory logs, IFatalErrorHandler death, CancellationToken closing = default)
@@ -86,7 +86,8 @@ internal static class SiloFactory
     }
 
     /// <summary>
-    /// Killed, stopped and cut-off silos are evicted within seconds (docs/internals/orleans.md, Failure detection).
+    /// Tunes Orleans' failure detection, so that killed, stopped and cut-off silos are evicted within seconds
+    /// (docs/internals/orleans.md, Failure detection).
     /// </summary>
     internal static void DetectFailures(ClusterMembershipOptions o)
     {
@@ -100,8 +101,8 @@ internal static class SiloFactory
         o.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
         // A silo that takes longer to join gives up. On a loaded machine ten seconds are too few.
         o.MaxJoinAttemptTime = TimeSpan.FromSeconds(30);
-        // The others would compare its start with their own clocks, so one that is ahead would evict every new silo.
-        // They probe a joining silo anyway, and its node marks it dead before the next start.
+        // Silos would compare a joining silo's start time with their own clocks, so one whose clock is ahead would
+        // evict every new silo. They probe a joining silo anyway, and its node marks it dead before the next start.
         o.EvictWhenMaxJoinAttemptTimeExceeded = false;
         o.DefunctSiloExpiration = TimeSpan.FromHours(1);
     }

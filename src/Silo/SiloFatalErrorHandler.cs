@@ -4,8 +4,8 @@ using Orleans.Runtime;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// A silo that finds itself declared dead must stop. Its process need not: the replica in it does not depend on the
-/// silo.
+/// Reports a fatal error of the silo, such as being declared dead, instead of ending the process as Orleans would. The
+/// replica does not depend on the silo, and keeps running.
 /// </summary>
 internal sealed class SiloFatalErrorHandler(TaskCompletionSource<string> dead) : IFatalErrorHandler
 {

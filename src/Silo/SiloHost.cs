@@ -11,8 +11,11 @@ namespace OrleansKv.Silo;
 /// Starts and stops one silo without ending the process. A host that is disposed before it has stopped leaves loops
 /// running, each of which uses a whole processor.
 /// </summary>
-/// <param name="isAlone">Whether the silo cannot leave its table, because the other nodes have stopped before.</param>
-/// <param name="ending">The process ends.</param>
+/// <param name="isAlone">
+/// Tells whether the silo can no longer record its departure in the membership table, because the other nodes have
+/// stopped.
+/// </param>
+/// <param name="ending">Canceled when the process is shutting down.</param>
 internal sealed class SiloHost(
     IHost orleans, NodeId node, Func<bool> isAlone, ILogger log, TimeProvider time, CancellationToken ending)
     : IAsyncDisposable
@@ -23,7 +26,10 @@ internal sealed class SiloHost(
     /// <summary>How long to wait for a disposal that the end of the process makes unnecessary anyway.</summary>
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A stop writes to the membership table three times, and retries each for up to 30 s.</summary>
+    /// <summary>
+    /// How long disposal waits for the silo to stop. A stop writes to the membership table three times, and retries
+    /// each for up to 30 s.
+    /// </summary>
     private static readonly TimeSpan LongestStop = TimeSpan.FromMinutes(2);
 
     private Task _stopping = Task.CompletedTask;
@@ -45,8 +51,10 @@ internal sealed class SiloHost(
         }
     }
 
-    /// <summary>Does not wait long: the stop continues in the background.</summary>
-    /// <param name="waits">False: not at all.</param>
+    /// <summary>
+    /// Stops the silo. It waits a few seconds at most, after which the stop continues in the background.
+    /// </summary>
+    /// <param name="waits">False to skip the graceful stop and return immediately.</param>
     public Task StopAsync(bool waits = true)
     {
         if (waits) return StopAsync(orleans.StopAsync);
@@ -54,7 +62,10 @@ internal sealed class SiloHost(
         return Task.CompletedTask;
     }
 
-    /// <summary>Does not wait long: the host is disposed in the background.</summary>
+    /// <summary>
+    /// Disposes the host once it has stopped. It waits a few seconds at most, after which that continues in the
+    /// background.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         var disposal = Task.Run(async () =>
@@ -80,13 +91,13 @@ internal sealed class SiloHost(
     private Task AbandonAsync() => StopAsync(limit =>
     {
         TerminationOf(Services.GetRequiredService<Orleans.Runtime.Silo>()).TrySetResult(0);
-        // A silo cannot be stopped unless it is running.
+        // Stop the lifecycle directly, because a silo cannot be stopped unless it is running.
         return Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(limit);
     });
 
     /// <summary>
-    /// The disposal of a host waits for it. Orleans 10.4.2 completes it only when a running silo stops: without this,
-    /// each failed start would leave a host in memory.
+    /// Accesses the silo's private termination task, for which the disposal of its host waits. Orleans 10.4.2 completes
+    /// it only when a running silo stops: without this, each failed start would leave a host in memory.
     /// </summary>
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "siloTerminatedTask")]
     private static extern ref TaskCompletionSource<int> TerminationOf(Orleans.Runtime.Silo silo);

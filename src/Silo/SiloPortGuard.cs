@@ -12,24 +12,32 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Closes connections to the silo and gateway ports that do not begin as Orleans does. Orleans refuses them as well,
-/// but keeps receiving until the connection is closed, without a bound: garbage would fill the memory of the node.
+/// Closes connections to the silo and gateway ports that do not begin with Orleans' preamble. Orleans refuses them as
+/// well, but keeps receiving until the connection is closed, without a bound: garbage would fill the memory of the
+/// node.
 /// </summary>
 internal static class SiloPortGuard
 {
-    /// <summary>Orleans begins with a preamble: its length in four bytes, then at most this many bytes.</summary>
+    /// <summary>
+    /// The maximum length of the preamble that opens an Orleans connection, after its four-byte length prefix.
+    /// </summary>
     private const int LongestPreamble = 1024;
 
-    /// <summary>Connections to a port: the process may not open more files.</summary>
+    /// <summary>The connection limit for each port, derived from the process's limit on open files.</summary>
     private static readonly int MaxOpen = OpenFiles.Current.Silos;
 
-    /// <summary>Connections that have not sent anything yet; the next one is closed.</summary>
+    /// <summary>The limit on connections that have not sent their first bytes yet. Further ones are closed.</summary>
     private static readonly int MaxSilent = Math.Min(256, MaxOpen / 2);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>Must be configured before TLS, to count connections that never finish the handshake.</summary>
-    /// <param name="closing">Closes both ports and their connections, although the silo has not stopped.</param>
+    /// <summary>
+    /// Limits the connections to the silo and gateway ports. Must be configured before TLS, to count connections that
+    /// never finish the handshake.
+    /// </summary>
+    /// <param name="closing">
+    /// When canceled, closes both ports and their connections, even if the silo has not stopped.
+    /// </param>
     public static void LimitConnections(ISiloBuilder silo, CancellationToken closing)
     {
         // Orleans registers the listeners of the silo port and of the gateway under keys that are not public.
@@ -55,7 +63,9 @@ internal static class SiloPortGuard
             });
     }
 
-    /// <summary>Must be configured after TLS, to see what is inside it.</summary>
+    /// <summary>
+    /// Adds the preamble check to both ports. Must be configured after TLS, to see the decrypted bytes.
+    /// </summary>
     public static void Guard(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
     {
         options.ConfigureSiloInboundConnection(Add);

@@ -18,10 +18,10 @@ using OrleansKv.Silo.Membership;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Keeps the node's silo running: starts it, retries what fails, and replaces a silo that was declared dead or has
-/// lost its table. While no silo is up, the node serves without one, and other nodes own its keys.
+/// Keeps the node's silo running: starts it, retries what fails, and replaces a silo that was declared dead or has lost
+/// its membership table. While no silo is up, the node serves without one, and other nodes own its keys.
 /// </summary>
-/// <param name="options">Null: the node runs without a silo.</param>
+/// <param name="options">The silo's settings; null if the node runs without a silo.</param>
 /// <param name="fatal">Ends the node, if its membership can never work as configured.</param>
 /// <param name="startTimeout">How long a silo may take to start before the start is retried; null: 30 s.</param>
 internal sealed class SiloRunner(
@@ -32,10 +32,15 @@ internal sealed class SiloRunner(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>The pause after a refusal that lasts until someone changes the configuration or the table.</summary>
+    /// <summary>
+    /// The pause between start attempts while another store owns the membership table, which only an operator can
+    /// resolve.
+    /// </summary>
     private static readonly TimeSpan RefusedPause = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a change of nodes waits for the first silo of a new node, for Orleans clients.</summary>
+    /// <summary>
+    /// How long a change of voters waits for a new node's silo to start, so that Orleans clients can use its gateway.
+    /// </summary>
     private static readonly TimeSpan AwaitedStart = TimeSpan.FromSeconds(15);
 
     private readonly TimeSpan _startTimeout = startTimeout ?? TimeSpan.FromSeconds(30);
@@ -54,13 +59,15 @@ internal sealed class SiloRunner(
 
     public SiloState State => _state;
 
-    /// <summary>Why no silo will be up until someone does something; null: nothing is wrong, or it may pass.</summary>
+    /// <summary>
+    /// Why the silo cannot start without an operator's help; null if nothing is wrong, or the failure may be temporary.
+    /// </summary>
     public string? Problem => _problem;
 
     /// <summary>Why the membership database cannot be used; null if it can, or if there is none.</summary>
     public string? DatabaseProblem => _databaseProblem;
 
-    /// <summary>Adds the owners of keys, the gateways and the silos.</summary>
+    /// <summary>Adds the silos, their gateways and the owners of keys to a status.</summary>
     public ClusterStatus AddTo(ClusterStatus status) =>
         options is null ? status : status.WithSilos(host, _nodes, _membership?.CurrentSnapshot);
 
@@ -74,7 +81,7 @@ internal sealed class SiloRunner(
             _running = RunAsync(options, engine, view);
     }
 
-    /// <summary>The cluster file has changed.</summary>
+    /// <summary>Replaces the node addresses after the cluster file has changed.</summary>
     public void SetNodes(IReadOnlyDictionary<NodeId, NodeAddress> nodes) => _silos.Update(_nodes = nodes);
 
     public async ValueTask DisposeAsync()
@@ -110,7 +117,7 @@ internal sealed class SiloRunner(
     /// Prepares the membership database as soon as the node starts, so that a wrong configuration is noticed before
     /// the other nodes are up. If the database does not answer, the node still serves.
     /// </summary>
-    /// <returns>False if the node ends.</returns>
+    /// <returns>False if the configuration can never work, and the node is exiting.</returns>
     private async Task<bool> TryMembershipAsync(MembershipOptions membership)
     {
         try
@@ -139,7 +146,10 @@ internal sealed class SiloRunner(
         else Log.SiloDown(_log, node.Node, Explain(e));
     }
 
-    /// <summary>A silo that is up outlasts an outage of its database, so nothing else would show it.</summary>
+    /// <summary>
+    /// Records and logs whether the membership database can be used. A running silo survives an outage, so nothing else
+    /// would reveal one.
+    /// </summary>
     private void ReportDatabase(Exception? error)
     {
         if (error is null && _databaseProblem is not null)
@@ -164,7 +174,11 @@ internal sealed class SiloRunner(
         _ => e.Message.TrimEnd('.'),
     };
 
-    /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
+    /// <summary>Builds, starts and finally stops one silo.</summary>
+    /// <returns>
+    /// Completes when this node stops or is removed, or the silo is declared dead or loses its membership table or
+    /// address.
+    /// </returns>
     private async Task RunSiloAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         var dead = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -200,7 +214,11 @@ internal sealed class SiloRunner(
         }
     }
 
-    /// <returns>When this node stops, or its silo was declared dead or has lost its table or address.</returns>
+    /// <summary>Reports the silo as up, and monitors it.</summary>
+    /// <returns>
+    /// Completes when this node stops or is removed, or the silo is declared dead or loses its membership table or
+    /// address.
+    /// </returns>
     private async Task ServeAsync(SiloHost orleans, Task<string> dead, AddressWatch? address)
     {
         _membership = orleans.Services.GetRequiredService<IClusterMembershipService>();
@@ -222,7 +240,10 @@ internal sealed class SiloRunner(
         _membership = null;
     }
 
-    /// <returns>Null for a table in the store, which cannot be replaced while the node runs.</returns>
+    /// <returns>
+    /// A task that completes when the membership table is lost; null for a table in the store, which cannot be replaced
+    /// while the node runs.
+    /// </returns>
     private Task<string>? WatchTable(SiloHost orleans, CancellationToken cancellation)
     {
         if (options!.Membership == MembershipOptions.Quorum) return null;
@@ -232,7 +253,10 @@ internal sealed class SiloRunner(
             .UntilLostAsync(new MembershipTime(time), cancellation);
     }
 
-    /// <summary>The silo cannot leave the membership table, because the other nodes have stopped before.</summary>
+    /// <summary>
+    /// Whether the silo cannot record its departure, because the membership table is in the store and no majority is
+    /// reachable.
+    /// </summary>
     private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Cluster.Replicas.ReachesMajority;
 
     private Task WaitAsync(TimeSpan pause) =>

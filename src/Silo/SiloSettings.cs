@@ -10,12 +10,12 @@ namespace OrleansKv.Silo;
 /// <summary>This node's silo settings from the cluster file, validated.</summary>
 /// <param name="Address">Where other silos reach this one, host:port.</param>
 /// <param name="Gateway">Where the silo listens for Orleans clients.</param>
-/// <param name="GatewayPort">Where Orleans clients reach the silo: the port at its own host.</param>
+/// <param name="GatewayPort">The gateway port that is advertised to Orleans clients, on the silo's host.</param>
 internal sealed record SiloSettings(
     NodeId Node, string Address, int GatewayPort, ListenAddress Silo, ListenAddress Gateway,
     MembershipOptions Membership, TimeSpan ResponseTimeout)
 {
-    /// <summary>Null: the silo's ports are without TLS.</summary>
+    /// <summary>The node's TLS certificates; null if the silo's ports do not use TLS.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
     /// <exception cref="StartException">The membership or an address is missing or wrong.</exception>
@@ -55,7 +55,9 @@ internal sealed record SiloSettings(
         return new(best, advertised.Port);
     }
 
-    /// <returns>Null if the silo's address has no name that could move.</returns>
+    /// <returns>
+    /// A monitor for DNS changes of the silo's host name; null if the host is an IP address or localhost.
+    /// </returns>
     public AddressWatch? Watch(IPAddress joined) => new ListenAddress("silo", Address) is { IsFixed: false } named
         ? new(joined, cancellation => Dns.GetHostAddressesAsync(named.Host, cancellation))
         : null;

@@ -1,9 +1,9 @@
 namespace OrleansKv.Silo;
 
-/// <summary>Whether a node's requests go through grains.</summary>
+/// <summary>The state of a node's silo. Requests go through grains only while it is up.</summary>
 internal enum SiloState
 {
-    /// <summary>Never: the cluster file has no membership.</summary>
+    /// <summary>The node is configured to run without a silo.</summary>
     None,
 
     /// <summary>The silo has not started yet: the node serves without it.</summary>
@@ -11,6 +11,6 @@ internal enum SiloState
 
     Up,
 
-    /// <summary>Not now: the node serves without a silo, and retries.</summary>
+    /// <summary>The silo has ended or failed to start. The node serves without it, and retries.</summary>
     Down,
 }

@@ -14,7 +14,10 @@ namespace OrleansKv.Silo;
 /// </summary>
 internal static class SiloTls
 {
-    /// <summary>Anything: what a certificate names is checked, not the address.</summary>
+    /// <summary>
+    /// A placeholder for the TLS target host. Peers are verified by the identity in their certificates, not by host
+    /// name.
+    /// </summary>
     private const string AnyHost = "orleanskv";
 
     public static void UseCertificates(

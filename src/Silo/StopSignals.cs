@@ -11,7 +11,8 @@ internal static class StopSignals
     private static readonly CancellationTokenSource Stop = new();
 
     /// <summary>
-    /// Kept until the process has ended: a second signal in its last moments would otherwise decide its exit code.
+    /// The signal handlers. They are kept until the process has ended: a second signal in its last moments would
+    /// otherwise decide its exit code.
     /// </summary>
     private static readonly List<PosixSignalRegistration> Registrations = [];
 
@@ -20,7 +21,7 @@ internal static class StopSignals
     /// <summary>The first signal received.</summary>
     public static string? Received => Volatile.Read(ref _received);
 
-    /// <returns>Canceled by the first signal.</returns>
+    /// <returns>A token that is canceled by the first signal.</returns>
     public static CancellationToken Register()
     {
         PosixSignal[] signals = [PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT, PosixSignal.SIGHUP];

@@ -6,16 +6,19 @@ using OrleansKv.Backups;
 namespace OrleansKv.Api.Backups;
 
 /// <summary>
-/// GET /_/backup and POST /_/restore: entries as records, so that keys, bytes, media types and expiries arrive
-/// exactly as they are stored.
+/// Handles GET /_/backup and POST /_/restore. Entries travel as binary backup records, so that keys, bytes, media types
+/// and expiries arrive exactly as they are stored.
 /// </summary>
 internal sealed class BackupEndpoint(StoreEngine engine)
 {
-    /// <summary>A page of a snapshot or of a listing with values, as records; or the revision floor.</summary>
+    /// <summary>
+    /// Handles GET /_/backup: sends a page of a snapshot or listing as backup records or, with ?floor, the store's
+    /// highest revision.
+    /// </summary>
     public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
         var (floor, snapshot) = (request.Query.Flag("floor"), request.Query.Flag("snapshot"));
-        // Only on request, because an older kv cannot read their records.
+        // Histories are sent only on request, because an older kv cannot read their records.
         var histories = request.Query.Flag("histories");
         if ((floor.Problem ?? snapshot.Problem ?? histories.Problem) is { } noFlag) return noFlag;
         if (floor.Value) return await FloorAsync(request);
@@ -33,8 +36,8 @@ internal sealed class BackupEndpoint(StoreEngine engine)
     }
 
     /// <summary>
-    /// Creates every entry whose key does not exist. A problem of one is the answer for all: the same request can be
-    /// sent again, and what was created by then is recognized by the Idempotency-Key.
+    /// Handles POST /_/restore: creates every entry whose key does not exist. If one fails, the request fails. It can
+    /// be sent again, and the Idempotency-Key identifies the entries that it has already created.
     /// </summary>
     public async ValueTask<Problem?> RestoreAsync(ApiRequest request)
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Batches;
 /// <summary>The results of a batch as JSON, in the order of the operations.</summary>
 internal static class BatchAnswer
 {
-    /// <param name="results">The results of the items that are valid.</param>
+    /// <param name="results">The results of the valid items, in order. Invalid items have none.</param>
     public static ValueTask SendAsync(HttpContext context, Parsed<BatchItem>[] items, OperationResult[] results)
     {
         context.Response.Headers.CacheControl = "no-cache";
@@ -27,7 +27,9 @@ internal static class BatchAnswer
         return body.SendAsync(context);
     }
 
-    /// <summary>With the status that the operation would have had as a request of its own.</summary>
+    /// <summary>
+    /// Writes one operation's result, with the HTTP status that it would have had as a separate request.
+    /// </summary>
     public static void Write(Utf8JsonWriter json, BatchItem item, OperationResult result)
     {
         var (key, change) = item.Operation;

@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.Http;
 namespace OrleansKv.Api.Batches;
 
 /// <summary>
-/// Reads a body that is an object of lists, as batches and transactions have it, and splits it into their items. The
-/// body as a whole must be valid JSON; each item is validated later.
+/// Reads the body of a batch or transaction, a JSON object of arrays, and splits each array into its items. The body as
+/// a whole must be valid JSON; each item is validated later.
 /// </summary>
-/// <param name="Noun">What the body is, for messages.</param>
+/// <param name="Noun">"batch" or "transaction", for error messages.</param>
 /// <param name="Names">The names of the lists. At least one must be there.</param>
-/// <param name="Shape">An example, for messages.</param>
+/// <param name="Shape">An example of a valid body, for error messages.</param>
 internal sealed record BatchBody(string Noun, string[] Names, string Shape)
 {
     public static readonly BatchBody OfBatch = new(
@@ -22,7 +22,8 @@ internal sealed record BatchBody(string Noun, string[] Names, string Shape)
 
     private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 3 };
 
-    /// <param name="lists">For each name, the range of each item in the body.</param>
+    /// <summary>Parses the items of a body that has been split.</summary>
+    /// <param name="lists">For each named list, the byte range of each of its items in the body.</param>
     public delegate Parsed<T> Parser<T>(ReadOnlySpan<byte> body, List<Range>[] lists);
 
     private string Members => Problems.Either(Names.Select(name => $"\"{name}\""));

@@ -1,18 +1,21 @@
 namespace OrleansKv.Api.Batches;
 
 /// <summary>One operation of a batch.</summary>
-/// <param name="Given">The condition as it was sent.</param>
+/// <param name="Given">The condition as the client sent it, without any that the operation implies.</param>
 internal sealed record BatchItem(KeyOperation Operation, Condition Given = default)
 {
     private const string Get = "get";
 
     private static readonly string Known = Problems.Either(OperationTable.All.Select(row => row.Name).Prepend(Get));
 
-    /// <summary>The members that each operation may have.</summary>
+    /// <summary>The JSON members that each operation may have.</summary>
     private static readonly Dictionary<string, string[]> Allowed =
         new(OperationTable.All.ToDictionary(row => row.Name, MembersOf)) { [Get] = ["op", "key"] };
 
-    /// <param name="age">The age of the batch, which applies to each change with an idempotency key.</param>
+    /// <summary>Parses and validates one operation.</summary>
+    /// <param name="age">
+    /// The time since the batch was first sent, which applies to each change with an idempotency key.
+    /// </param>
     public static Parsed<BatchItem> Parse(ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, TimeSpan age)
     {
         var parsed = Members.Parse(json);
@@ -61,7 +64,7 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         return key.Refusal is { } refusal ? Problems.Of(refusal) : key.Value;
     }
 
-    /// <param name="members">Only those that the operation may have.</param>
+    /// <param name="members">The operation's JSON members, already checked for names that it does not allow.</param>
     private static Parsed<Change> ChangeOf(OperationInfo operation, Members members, Condition given, int maxValueBytes)
     {
         var ttl = BatchMembers.TtlOf(members);

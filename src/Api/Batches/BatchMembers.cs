@@ -1,21 +1,26 @@
 namespace OrleansKv.Api.Batches;
 
-/// <summary>Members of a batch's operation that correspond to the headers and the query of a single request.</summary>
+/// <summary>
+/// Parses the JSON members of a batch's operation that correspond to the headers and the query of a single request.
+/// </summary>
 internal static class BatchMembers
 {
-    /// <summary>"ifMatch" is a revision as a number, or a text as in a query.</summary>
+    /// <summary>
+    /// Parses an operation's condition. "ifMatch" may be a revision number, or a string in the syntax of the query
+    /// parameter.
+    /// </summary>
     public static Parsed<Condition> ConditionOf(Members members)
     {
         var (match, noneMatch) = (members.Text("ifMatch"), members.Text("ifNoneMatch"));
         if (noneMatch.Problem is { } problem) return problem;
-        // Any other JSON than a text or a revision gets the message of a text that is no condition.
+        // JSON that is neither a string nor a revision becomes "", and so gets the error for an invalid condition.
         var text = match.Problem is null ? match.Value
             : members.Integer("ifMatch").Value is > 0 and var revision ? EntityTag.Of(revision)
             : "";
         return Preconditions.OfMembers(text, noneMatch.Value);
     }
 
-    /// <returns>Milliseconds, 0 for never; null if absent.</returns>
+    /// <returns>The time to live in milliseconds, or 0 for no expiry; null if "ttl" is absent.</returns>
     public static Parsed<long?> TtlOf(Members members)
     {
         if (members.Raw("ttl") is not { } json) return (long?)null;
@@ -27,7 +32,10 @@ internal static class BatchMembers
         return ttl.Problem is { } outside ? outside : ttl.Value;
     }
 
-    /// <summary>The JSON as it was sent; with a "contentType", the text or the bytes that it encodes.</summary>
+    /// <summary>
+    /// Parses an operation's "value": the JSON exactly as sent or, if "contentType" names another type, the text or
+    /// bytes that it encodes.
+    /// </summary>
     /// <returns>Null if absent.</returns>
     public static Parsed<Value?> ValueOf(Members members, int maxValueBytes)
     {

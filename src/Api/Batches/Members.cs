@@ -2,17 +2,20 @@ using System.Text.Json;
 
 namespace OrleansKv.Api.Batches;
 
-/// <summary>The members of one operation, each still the JSON text that was sent.</summary>
+/// <summary>The JSON members of one batch operation, each kept as unparsed text.</summary>
 internal sealed class Members
 {
-    /// <summary>A put takes nine. Each costs some 100 bytes of memory more than its text.</summary>
+    /// <summary>
+    /// The maximum number of members in an operation: as many as a put can have. It bounds memory, since each costs
+    /// about 100 bytes beyond its text.
+    /// </summary>
     private const int MaxMembers = 9;
 
     private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 1 };
 
     private readonly Dictionary<string, byte[]> _texts = [];
 
-    /// <param name="json">Known to be JSON.</param>
+    /// <param name="json">One operation, already known to be valid JSON.</param>
     public static Parsed<Members> Parse(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json, Options);
@@ -35,7 +38,7 @@ internal sealed class Members
         return members;
     }
 
-    /// <summary>The first name that is not among these; null if all are.</summary>
+    /// <summary>Returns the first member name that is not in the given list; null if there is none.</summary>
     public string? Unknown(ReadOnlySpan<string> known)
     {
         foreach (var name in _texts.Keys)
@@ -46,7 +49,7 @@ internal sealed class Members
 
     public byte[]? Raw(string name) => _texts.GetValueOrDefault(name);
 
-    /// <returns>Null if it is absent.</returns>
+    /// <returns>The member's string value; null if the member is absent.</returns>
     public Parsed<string?> Text(string name)
     {
         if (Raw(name) is not { } json) return (string?)null;
@@ -79,7 +82,10 @@ internal sealed class Members
             : Problems.BadRequest($"The member \"{name}\" must be a number.");
     }
 
-    /// <returns>Null for an unpaired surrogate, which JSON allows and a string cannot represent.</returns>
+    /// <returns>
+    /// The current string token; null if it has an unpaired surrogate, which JSON allows but which is not valid
+    /// Unicode.
+    /// </returns>
     private static string? TextOf(ref Utf8JsonReader reader)
     {
         try

@@ -1,6 +1,6 @@
 namespace OrleansKv.Api.Batches;
 
-/// <summary>The three lists of POST /_/txn. Unlike in a batch, one item that is not valid refuses all.</summary>
+/// <summary>The parsed body of POST /_/txn. Unlike in a batch, one invalid item fails the whole request.</summary>
 internal sealed record TransactionBody(KeyCondition[] If, BatchItem[] Then, BatchItem[] Else)
 {
     private static readonly string[] OfComparison = ["key", "ifMatch", "ifNoneMatch"];
@@ -30,7 +30,9 @@ internal sealed record TransactionBody(KeyCondition[] If, BatchItem[] Then, Batc
         }
     }
 
-    /// <summary>The problem of one item as that of the transaction.</summary>
+    /// <summary>
+    /// Turns one item's error into the transaction's error, by adding the item's list, index and key.
+    /// </summary>
     public static Problem At(Problem problem, string list, int index, Key? key = null) => problem with
     {
         Detail = $"{list}[{index}]{(key is null ? "" : $", key '{key}'")}: {problem.Detail}",
@@ -46,7 +48,10 @@ internal sealed record TransactionBody(KeyCondition[] If, BatchItem[] Then, Batc
     public TransactionRequest ToRequest(Idempotency? idempotency) =>
         new(If, Array.ConvertAll(Then, OperationOf), Array.ConvertAll(Else, OperationOf)) { Idempotency = idempotency };
 
-    /// <summary>A delete without a condition may find nothing.</summary>
+    /// <summary>
+    /// Converts an item for the engine. A delete loses its implied condition that the key exists, so that a missing key
+    /// does not fail the transaction.
+    /// </summary>
     private static KeyOperation OperationOf(BatchItem item) => item.Operation.Change is { IsDelete: true } delete
         ? item.Operation with { Change = delete with { Condition = item.Given } }
         : item.Operation;

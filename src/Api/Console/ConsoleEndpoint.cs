@@ -4,7 +4,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace OrleansKv.Api.Console;
 
-/// <summary>GET /_/ui: the console, a page for people, and what only it asks for.</summary>
+/// <summary>Serves the web console at /_/ui, and the endpoints that only the console uses.</summary>
 internal sealed class ConsoleEndpoint(StatusRelay relay)
 {
     private const string Page = "_/ui";
@@ -12,7 +12,8 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
     private const string Nodes = Folder + "nodes/";
 
     /// <summary>
-    /// Only files of this node run, and none of them can turn text into markup: a stored key or value is never code.
+    /// The console's Content-Security-Policy. Only this node's scripts run, and they cannot turn text into markup, so a
+    /// stored key or value is never executed.
     /// </summary>
     private const string Policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; connect-src 'self'; "
@@ -24,13 +25,15 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
     /// <summary>The paths of the page and its files.</summary>
     public static IEnumerable<string> Paths => [Page, Folder, .. Files.Keys.Select(name => Folder + name)];
 
-    /// <summary>Any other path below the page.</summary>
+    /// <summary>Handles the paths below /_/ui/ that are not files: relays a node's status, or answers 404.</summary>
     public ValueTask<Problem?> RelayAsync(ApiRequest request) =>
         request.Path.StartsWith(Nodes, StringComparison.Ordinal)
             ? relay.AnswerAsync(request.Context, request.Path[Nodes.Length..])
             : new(Problems.Reserved(request.Path));
 
-    /// <summary>A browser asks each time whether a file has changed: a node may be upgraded at any time.</summary>
+    /// <summary>
+    /// Serves a file of the console. Browsers must revalidate it each time, because the node may have been upgraded.
+    /// </summary>
     public static async ValueTask<Problem?> SendAsync(ApiRequest request)
     {
         var (context, response) = (request.Context, request.Context.Response);
@@ -60,7 +63,7 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
     }
 }
 
-/// <summary>A file of the console. The files are in the folder Page, and are served as they are there.</summary>
+/// <summary>A static file of the console, embedded from the Page folder and served unmodified.</summary>
 internal sealed record PageFile(byte[] Content, string MediaType, EntityTagHeaderValue Tag)
 {
     private const string Prefix = "console/";

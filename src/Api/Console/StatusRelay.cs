@@ -6,17 +6,22 @@ using Microsoft.Net.Http.Headers;
 namespace OrleansKv.Api.Console;
 
 /// <summary>
-/// GET /_/ui/nodes/{node}: passes on what a node says of itself at /_/cluster. The console cannot ask the other nodes,
-/// because nodes answer only pages that come from themselves.
+/// Handles GET /_/ui/nodes/{node} by relaying that node's /_/cluster status. The console cannot ask other nodes
+/// directly, because they allow no cross-origin requests.
 /// </summary>
-/// <param name="certificates">Null: the nodes are without TLS.</param>
+/// <param name="certificates">The cluster's certificates; null without TLS.</param>
 internal sealed class StatusRelay(
     IClusterView view, TimeProvider time, ClusterCertificates? certificates = null) : IDisposable
 {
-    /// <summary>A status has about 1 KiB, and names some keys.</summary>
+    /// <summary>
+    /// The size limit for a relayed status. A typical one has about 1 KiB, plus the names of some keys.
+    /// </summary>
     private const int MaxBytes = 256 * 1024;
 
-    /// <summary>A healthy node answers in milliseconds, and the console waits with its picture.</summary>
+    /// <summary>
+    /// The timeout for another node's status. A healthy node answers in milliseconds, and the console cannot refresh
+    /// until then.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly HttpClient _client = new(new SocketsHttpHandler
@@ -35,7 +40,8 @@ internal sealed class StatusRelay(
     { MaxResponseContentBufferSize = MaxBytes };
 
     /// <summary>
-    /// Answers in the form of this version, which the console expects, or with <c>null</c> if the node sends no status.
+    /// Sends a node's status in this version's format, which the console expects, or JSON <c>null</c> if the node does
+    /// not provide one.
     /// </summary>
     public async ValueTask<Problem?> AnswerAsync(HttpContext context, string node)
     {
@@ -52,7 +58,10 @@ internal sealed class StatusRelay(
 
     public void Dispose() => _client.Dispose();
 
-    /// <summary>The other node decides by the credentials of the user: this one adds none.</summary>
+    /// <summary>
+    /// Fetches another node's status; null on failure. Only the user's credentials are sent, so relaying grants no
+    /// extra rights.
+    /// </summary>
     private async Task<ClusterStatus?> AskAsync(HttpContext context, string address)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"{context.Request.Scheme}://{address}/_/cluster");

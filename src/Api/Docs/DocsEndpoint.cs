@@ -16,7 +16,9 @@ internal sealed class DocsEndpoint
     public static ValueTask<Problem?> DocumentAsync(ApiRequest request) =>
         SendAsync(request.Context, "application/json", Document);
 
-    /// <summary>The page loads nothing, and its policy does not allow it to.</summary>
+    /// <summary>
+    /// Serves the API reference as a self-contained HTML page, whose security policy forbids loading anything else.
+    /// </summary>
     public ValueTask<Problem?> PageAsync(ApiRequest request)
     {
         request.Context.Response.Headers.ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'";
@@ -129,7 +131,9 @@ internal sealed class DocsPage
         _html.Append("</dl>");
     }
 
-    /// <summary>"required; increment or touch", "1 to 1000; default 100": what its schema says.</summary>
+    /// <summary>
+    /// Describes a parameter's constraints, such as "required; increment or touch" or "1 to 1000; default 100".
+    /// </summary>
     private static string Constraints(JsonElement parameter)
     {
         var schema = parameter.GetProperty("schema");

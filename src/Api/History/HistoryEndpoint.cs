@@ -7,7 +7,7 @@ namespace OrleansKv.Api.History;
 /// <summary>Reads and purges the history of a key at /_/history, and those of a prefix at /_/histories.</summary>
 internal sealed class HistoryEndpoint(StoreEngine engine)
 {
-    /// <summary>About what a revision takes in an answer besides its value.</summary>
+    /// <summary>The estimated size of one revision in a response, excluding its value.</summary>
     private const int RevisionBytes = 128;
 
     public async ValueTask<Problem?> ReadAsync(ApiRequest request)
@@ -26,7 +26,9 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
             request.Context, json => HistoryJson.Write(json, key.Value.Text, read.Value, values.Value));
     }
 
-    /// <summary>A page leaves out the values: it serves to find the keys, including those that are deleted.</summary>
+    /// <summary>
+    /// Handles GET /_/histories. Values are left out, since the listing serves to find keys, including deleted ones.
+    /// </summary>
     public async ValueTask<Problem?> ListAsync(ApiRequest request)
     {
         if (!request.Query.HasOnly("prefix", "limit", "cursor"))
@@ -74,7 +76,7 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         var (parsed, all) = (ListRequest.Parse(query), query.Flag("all"));
         if ((parsed.Problem ?? all.Problem) is { } problem) return problem;
         var range = parsed.Value!.Query;
-        // An empty prefix may be an unset variable.
+        // Purging everything must be explicit, because an empty prefix may come from an unset variable in a script.
         if (all.Value != (range.Prefix.Length == 0))
             return Problems.BadRequest("Name either a prefix that is not empty, or all=true for every key.");
         var step = await engine.PurgeHistoriesAsync(request.Caller, range.Prefix, range.After, request.Aborted);
@@ -89,7 +91,10 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
     private static long BytesOf(KeyHistory history, bool withValues) => history.Revisions.Sum(revision =>
         RevisionBytes + (withValues && revision.Value is { } value ? JsonBody.BytesOf(value) : 0));
 
-    /// <summary>A 503 would promise that nothing was purged.</summary>
+    /// <summary>
+    /// Maps a failed purge to its error response. A missing majority is reported as an unknown outcome, because a 503
+    /// would promise that nothing was purged.
+    /// </summary>
     private static Problem NotPurged(Refusal refusal) => refusal is Refusal.Unavailable
         ? ResultMap.Unsettled($"{refusal.Message} The purge may have taken effect.")
         : Problems.Of(refusal);
@@ -115,7 +120,7 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
         if (name.Problem is { } problem) return problem;
         if (name.Value is null) return Problems.BadRequest("Name the key: /_/history?name=my-key.");
         var key = engine.KeyOf(request.Caller, name.Value, mustExist: true);
-        // To a client, "reserved" would mean that this node lacks the path.
+        // Answer 400: a client would take the usual 404 "reserved" to mean that this node lacks the endpoint.
         if (key.Refusal is Refusal.NotAKey(_, KeyError.Reserved)) return Problems.BadRequest(key.Refusal.Message);
         return key.Refusal is { } refusal ? Problems.Of(refusal) : key.Value;
     }

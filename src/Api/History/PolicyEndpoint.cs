@@ -42,7 +42,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
         if (prefix.Value is null || !request.Query.HasOnly("prefix"))
             return Problems.BadRequest("Name only the prefix of the policy: /_/history/policies?prefix=config/.");
         var ended = await engine.EndPolicyAsync(request.Caller, prefix.Value, request.Aborted);
-        // The exact prefix comes first: a policy may have a real star at its end.
+        // A trailing '*' is tried as a wildcard only now, because a policy's prefix may end with a literal one.
         var keys = PrefixPattern.ToPrefix(prefix.Value);
         if (ended.Value is WriteResult.ConditionFailed && keys != prefix.Value)
             ended = await engine.EndPolicyAsync(request.Caller, keys, request.Aborted);

@@ -1,10 +1,10 @@
 namespace OrleansKv.Api.Http;
 
-/// <summary>Bounds of the HTTP layer alone, each with its reason.</summary>
+/// <summary>The fixed limits that apply only to the HTTP interface.</summary>
 internal static class ApiLimits
 {
     /// <summary>
-    /// What the JSON envelope of a PUT may add to its value, in bytes: the member name and white space.
+    /// How much the JSON envelope of a PUT may add to its value, in bytes: the member name and white space.
     /// </summary>
     public const int EnvelopeBytes = 4 * 1024;
 
@@ -13,15 +13,17 @@ internal static class ApiLimits
 
     /// <summary>
     /// Longest first line of a request, in bytes. A range has three keys, which percent-encoding makes three times as
-    /// long, and a cursor: about 12 KiB. It is no option, since a lower one would refuse the node's own cursors.
+    /// long, and a cursor: about 12 KiB. It is not configurable, since a lower limit would refuse the node's own
+    /// cursors.
     /// </summary>
     public const int RequestLineBytes = 16 * Limits.KeyBytes;
 
-    /// <summary>Keys in a page of a listing if the client gives no limit.</summary>
+    /// <summary>The page size of a listing if the client gives no limit.</summary>
     public const int DefaultPageKeys = 100;
 
     /// <summary>
-    /// How long a watcher may take to accept a value while others wait for its share of the memory for values.
+    /// How long a watch client may take to receive a large value, while others wait for memory, before it is
+    /// disconnected.
     /// </summary>
     public static readonly TimeSpan WatcherTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -31,19 +33,19 @@ internal static class ApiLimits
     /// <summary>Largest buffer that a thread keeps for its next answer, in bytes.</summary>
     public const int KeptBuffer = 64 * 1024;
 
-    /// <summary>Bytes of events that are sent together while more are available; each watcher holds them.</summary>
+    /// <summary>How many bytes of events a watch buffers before it flushes, while more events are ready.</summary>
     public const int EventBytes = 16 * 1024;
 
-    /// <summary>What an event has besides its value, in bytes: key and id.</summary>
+    /// <summary>The estimated size, in bytes, of a watch event without its value: its key and id.</summary>
     public const int EventOverhead = 256;
 
     /// <summary>
-    /// Silence of a watch after which a bare heartbeat is sent: proxies close connections that are silent for a minute.
+    /// How long a watch may be silent before a heartbeat is sent. Proxies close connections that are idle for a minute.
     /// </summary>
     public static readonly TimeSpan WatchSilence = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// The Retry-After of a refused request, in seconds: suspecting a node takes about as long.
+    /// The Retry-After of a refused request, in seconds: detecting a failed node takes about as long.
     /// </summary>
     public const string RetryAfter = "1";
 }

@@ -11,6 +11,7 @@ internal static class IdempotencyHeaders
     public const string AgeHeader = "Idempotency-Age";
     public const string ReceivedHeader = "Idempotency-Received";
 
+    /// <summary>Reads a request's idempotency key and retry headers.</summary>
     /// <returns>Null if neither a header nor the query has an idempotency key.</returns>
     public static Parsed<Idempotency?> Of(IHeaderDictionary headers, QueryText query)
     {
@@ -23,20 +24,24 @@ internal static class IdempotencyHeaders
         return Of(parameter.Value ?? (string?)header, age.Value, received.Value);
     }
 
-    /// <summary>For the answer to a first attempt whose outcome is unknown.</summary>
-    /// <param name="received">Unix milliseconds, by the clocks of the store.</param>
+    /// <summary>
+    /// Sets Idempotency-Received on the response to a first attempt whose outcome is unknown. The client sends it back
+    /// with its retries.
+    /// </summary>
+    /// <param name="received">When the attempt was received, in Unix milliseconds by the store's clock.</param>
     public static void SayReceived(HttpResponse response, long received) =>
         response.Headers[ReceivedHeader] = received.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="text">Null: there is none.</param>
+    /// <summary>Validates an idempotency key.</summary>
+    /// <param name="text">The key; null if the client sent none.</param>
     public static Parsed<Idempotency?> Of(string? text, TimeSpan age = default, UnixTime received = default) =>
         text is null ? (Idempotency?)null
         : IdempotencyKeys.IsValid(text) ? new Idempotency(text, age, received)
         : Malformed();
 
     /// <summary>
-    /// How long ago the first attempt of a retry was sent. With it, a retry is not applied a second time although the
-    /// key has forgotten its id (rule R60 of docs/internals/protocol/retries.md).
+    /// Parses Idempotency-Age: how long ago the first attempt of a retry was sent. With it, a retry is not applied a
+    /// second time even if the key has forgotten its id (rule R60 of docs/internals/protocol/retries.md).
     /// </summary>
     /// <returns>Zero without the header.</returns>
     public static Parsed<TimeSpan> AgeOf(StringValues header) => header switch
@@ -50,8 +55,11 @@ internal static class IdempotencyHeaders
             $"The {AgeHeader} must be the seconds since the request was first sent, such as 2.5, given once."),
     };
 
-    /// <summary>When a node received the first attempt, as its answer said: more exact than the age.</summary>
-    /// <returns>By the clocks of the store; none without the header.</returns>
+    /// <summary>
+    /// Parses Idempotency-Received: when a node received the first attempt, as that node reported it. This is more
+    /// exact than the age.
+    /// </summary>
+    /// <returns>The time by the store's clock; none if the header is absent.</returns>
     private static Parsed<UnixTime> ReceivedOf(StringValues header) => header switch
     {
         [] => UnixTime.None,

@@ -20,10 +20,10 @@ internal sealed class JsonBody
         SkipValidation = true,
     };
 
-    /// <summary>Characters of an escape, such as \u0000.</summary>
+    /// <summary>The length of a JSON escape such as \u0000.</summary>
     private const long Escape = 6;
 
-    /// <summary>Characters that have no shorter escape.</summary>
+    /// <summary>The control characters that need a six-byte escape in JSON.</summary>
     private static readonly SearchValues<byte> Escaped = SearchValues.Create(
         [.. Enumerable.Range(0, 32).Select(i => (byte)i).Except("\b\t\n\f\r"u8.ToArray()), 127]);
 
@@ -44,7 +44,7 @@ internal sealed class JsonBody
     }
 
     /// <summary>
-    /// What the value takes in an answer, to be reserved: as JSON, a control character takes six bytes.
+    /// Returns the bytes to reserve for sending a value as JSON, in which a control character takes six bytes.
     /// </summary>
     public static long BytesOf(Value value)
     {
@@ -58,7 +58,7 @@ internal sealed class JsonBody
     }
 
     /// <summary>Answers with one object that a cache must not reuse.</summary>
-    /// <returns>Null, as a handler does that has answered.</returns>
+    /// <returns>Always null, which a route handler returns to say that it has responded.</returns>
     public static async ValueTask<Problem?> SendObjectAsync(HttpContext context, Action<Utf8JsonWriter> members)
     {
         var body = Rent();
@@ -70,7 +70,7 @@ internal sealed class JsonBody
         return null;
     }
 
-    /// <summary>Sends what was written, or only its length for a HEAD, and returns the buffer.</summary>
+    /// <summary>Sends what was written, or only its length for a HEAD, and releases the buffer for reuse.</summary>
     public async ValueTask SendAsync(HttpContext context, string mediaType = MediaType)
     {
         Writer.Flush();

@@ -8,8 +8,8 @@ namespace OrleansKv.Api.Http;
 internal static class MediaTypes
 {
     /// <summary>
-    /// The type under which a body is stored; <see cref="Value.Json"/> means that it is an envelope, whose charset <see
-    /// cref="JsonCharset"/> checks.
+    /// Validates a Content-Type, and returns the media type under which the body is stored. <see cref="Value.Json"/>
+    /// means that the body is a JSON object that wraps the value; <see cref="JsonCharset"/> checks its charset.
     /// </summary>
     public static Parsed<string> OfBody(string? header)
     {
@@ -24,8 +24,8 @@ internal static class MediaTypes
     }
 
     /// <summary>
-    /// The type for the header of an answer. A value may have been stored through another interface, with a type that
-    /// is not allowed in a header.
+    /// Returns the Content-Type to send for a stored value. A type that is not valid in a header, as another interface
+    /// may have stored, is sent as binary.
     /// </summary>
     public static string ForHeader(string stored) =>
         stored.Length > 0 && FitsHeader(stored) ? stored : Value.Binary;
@@ -33,14 +33,14 @@ internal static class MediaTypes
     private static bool FitsHeader(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 }
 
-/// <summary>The charset that a client names for a body of JSON, which has to be UTF-8.</summary>
+/// <summary>Checks the charset that a client declares for a JSON body, which must be UTF-8.</summary>
 internal static class JsonCharset
 {
     /// <summary>The ASCII characters that JSON may contain.</summary>
     private static readonly byte[] Sample =
         [.. "\t\n\r"u8, .. Enumerable.Range(' ', '~' - ' ' + 1).Select(character => (byte)character)];
 
-    /// <returns>Why the body cannot be taken for UTF-8; null if it can.</returns>
+    /// <returns>Why the body cannot be read as UTF-8; null if it can.</returns>
     public static Problem? ProblemOf(string? contentType, ReadOnlySpan<byte> body)
     {
         if (contentType == Value.Json || !MediaTypeHeaderValue.TryParse(contentType, out var type)) return null;
@@ -51,7 +51,9 @@ internal static class JsonCharset
             + " already, and send it with 'Content-Type: application/json'.");
     }
 
-    /// <summary>Clients write utf8, UTF_8 or utf-8-sig. Only "utf-8" is registered.</summary>
+    /// <summary>
+    /// Whether a charset name means UTF-8. Only "utf-8" is registered, but clients also write utf8, UTF_8 or utf-8-sig.
+    /// </summary>
     private static bool IsUtf8(string name) =>
         string.Concat(name.Where(char.IsAsciiLetterOrDigit)).Contains("utf8", StringComparison.OrdinalIgnoreCase);
 
@@ -70,19 +72,19 @@ internal static class JsonCharset
     }
 }
 
-/// <summary>The bytes of a body of JSON, before it is parsed.</summary>
+/// <summary>Checks the encoding of a JSON body before it is parsed.</summary>
 internal static class JsonText
 {
     private static ReadOnlySpan<byte> Mark => [0xef, 0xbb, 0xbf];
 
     /// <summary>
-    /// Some editors and shells write a byte order mark before the text. RFC 8259 lets a parser ignore it; the value
-    /// keeps its exact bytes.
+    /// Strips the byte order mark that some editors and shells write. RFC 8259 lets a parser ignore it; the value keeps
+    /// its exact bytes.
     /// </summary>
     public static ReadOnlySpan<byte> WithoutMark(ReadOnlySpan<byte> body) =>
         body.StartsWith(Mark) ? body[Mark.Length..] : body;
 
-    /// <returns>What is wrong with its encoding; null if it is UTF-8.</returns>
+    /// <returns>What is wrong with the body's encoding; null if it is UTF-8.</returns>
     public static Problem? ProblemOf(ReadOnlySpan<byte> body)
     {
         // JSON begins with ASCII: a zero in its first two bytes means UTF-16 or UTF-32, and so do these marks.

@@ -41,7 +41,8 @@ internal sealed class PlainEncoder : JavaScriptEncoder
     }
 
     /// <summary>
-    /// The framework's fast search, resumed after every scalar that it would escape.
+    /// Finds the first character to escape with the framework's fast search, but skips four-byte characters such as
+    /// emoji.
     /// </summary>
     public override int FindFirstCharacterToEncodeUtf8(ReadOnlySpan<byte> utf8Text)
     {

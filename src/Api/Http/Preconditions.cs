@@ -4,7 +4,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>If-Match and If-None-Match.</summary>
+/// <summary>Parses and evaluates If-Match, If-None-Match, and their equivalents in a query or batch.</summary>
 internal static class Preconditions
 {
     private const string Any = "*";
@@ -23,7 +23,9 @@ internal static class Preconditions
             : Problems.BadRequest("The headers have one condition and the query another: send only one.");
     }
 
-    /// <summary>As a query and the operations of a batch spell it; null: that one is absent.</summary>
+    /// <summary>
+    /// Parses a condition from the "ifMatch" and "ifNoneMatch" of a query or batch operation. Each is null if absent.
+    /// </summary>
     public static Parsed<Condition> OfMembers(string? ifMatch, string? ifNoneMatch)
     {
         if (ifMatch is not null && ifNoneMatch is not null)

@@ -12,18 +12,18 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
     /// <summary>The methods that the target allows, for a 405.</summary>
     public string? Allow { get; init; }
 
-    /// <summary>How to authenticate, for a 401 or 403.</summary>
+    /// <summary>The WWW-Authenticate header, for a 401 or 403.</summary>
     public string? Challenge { get; init; }
 
     /// <summary>The current revision, for a 412.</summary>
     public long? Revision { get; init; }
 
     /// <summary>
-    /// Nothing was applied and the condition is temporary: the same request may succeed soon.
+    /// Whether nothing was applied and the same request may succeed soon. If so, the response has a Retry-After header.
     /// </summary>
     public bool IsTransient { get; init; }
 
-    /// <summary>Writes further members.</summary>
+    /// <summary>Writes additional JSON members into the error response.</summary>
     public Action<System.Text.Json.Utf8JsonWriter>? Extension { get; init; }
 
     public ValueTask WriteAsync(HttpContext context)
@@ -47,12 +47,12 @@ internal sealed record Problem(int Status, string Name, string Title, string Det
     }
 }
 
-/// <summary>Something read from a request, or why the request is refused.</summary>
+/// <summary>A value parsed from a request, or the error response if it is invalid.</summary>
 internal readonly struct Parsed<T>
 {
     private Parsed(T? value, Problem? problem) => (Value, Problem) = (value, problem);
 
-    /// <summary>Valid only if there is no problem.</summary>
+    /// <summary>The parsed value. Valid only if there is no problem.</summary>
     public T? Value { get; }
 
     public Problem? Problem { get; }

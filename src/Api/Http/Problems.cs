@@ -47,7 +47,7 @@ internal static class Problems
     public static Problem NeedsKey(OperationInfo operation) =>
         BadRequest($"A {operation.Name} does not take If-None-Match: it changes only a key that exists.");
 
-    /// <returns>"a, b or c", for a message.</returns>
+    /// <returns>The words joined as "a, b or c", for a message.</returns>
     public static string Either(IEnumerable<string> words) =>
         words.Skip(1).Any() ? $"{string.Join(", ", words.SkipLast(1))} or {words.Last()}" : words.First();
 
@@ -57,14 +57,18 @@ internal static class Problems
         + "address, or the host name of a node. Nodes that have a cluster file also accept the names in it: "
         + $"\"hosts\": [\"{host}\"].");
 
-    /// <param name="outsider">The node whose certificate the connection has; null if it has none.</param>
+    /// <summary>The 401 for a request without an access token.</summary>
+    /// <param name="outsider">
+    /// The node, not a voter, whose certificate the client presented; null if there is none.
+    /// </param>
     public static Problem NoToken(NodeId? outsider = null) => new(
         StatusCodes.Status401Unauthorized, "no-token", "The request has no token",
         (outsider is null ? "" : $"The certificate of {outsider} has no rights, because {outsider} is not a voter. ")
         + "Send a token: Authorization: Bearer <token>. 'kv token create' creates one.")
     { Challenge = Bearer };
 
-    /// <param name="page">The origin of a page that might be this cluster's behind a proxy.</param>
+    /// <summary>The 403 for a write from another site's page.</summary>
+    /// <param name="page">The page's origin, if it might be this cluster behind a proxy.</param>
     public static Problem CrossSite(string? page = null) => new(
         StatusCodes.Status403Forbidden, "cross-site", "A page on another site may not change anything",
         "According to its headers, the request comes from a page on another site; it was not carried out."
@@ -74,7 +78,9 @@ internal static class Problems
     public static Problem NoSuchKey(Key key) => new(
         StatusCodes.Status404NotFound, "no-such-key", "There is no such key", $"'{key}' has no value.");
 
-    /// <summary>In place of what a get has read, in the answer to a retry of a transaction.</summary>
+    /// <summary>
+    /// The result of a get in a retried transaction that has already committed. The results of gets are not stored.
+    /// </summary>
     public static Problem NotKept() => new(
         StatusCodes.Status410Gone, "not-kept", "The result of the get was not kept",
         "An earlier attempt has committed the transaction, and only the results of its changes were kept.");
@@ -152,7 +158,7 @@ internal static class Problems
     public static Problem ValueTooLong(int limit) => Of(new Refusal.ValueTooLong(limit));
 
     /// <param name="noun">"batch" or "transaction".</param>
-    /// <param name="limit">With its unit.</param>
+    /// <param name="limit">The exceeded limit with its unit, such as "1,000 operations".</param>
     public static Problem TooLong(string noun, string limit) =>
         TooLong(noun) with { Detail = $"A {noun} may have at most {limit}; none of it was carried out." };
 
@@ -180,14 +186,14 @@ internal static class Problems
         : "";
 }
 
-/// <summary>Text of a client in the answer that refuses it.</summary>
+/// <summary>Shortens client input that is quoted in an error response.</summary>
 internal static class Quoted
 {
     private const int MaxLength = 100;
 
     /// <summary>
-    /// Enough to recognize it: a text may be as long as the body that it comes from, and longer in the answer, where
-    /// some characters are escaped.
+    /// Truncates a text to a length at which it is still recognizable. It could otherwise be as long as the request
+    /// body, and longer once escaped.
     /// </summary>
     public static string Short(string text)
     {

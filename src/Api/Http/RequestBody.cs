@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>A request's body in a borrowed buffer.</summary>
+/// <summary>A request's body in a pooled buffer.</summary>
 internal sealed class RequestBody : IDisposable
 {
     private const int FirstBuffer = 4 * 1024;
@@ -17,7 +17,8 @@ internal sealed class RequestBody : IDisposable
 
     public ReadOnlySpan<byte> Bytes => _buffer.AsSpan(0, _length);
 
-    /// <param name="tooLong">The answer to a longer body, of which no more than the limit is held.</param>
+    /// <summary>Reads a request's whole body, buffering no more than the limit.</summary>
+    /// <param name="tooLong">Creates the error for a body that exceeds the limit.</param>
     public static async ValueTask<Parsed<RequestBody>> ReadAsync(
         HttpContext context, int limit, Func<Problem> tooLong)
     {
@@ -38,7 +39,7 @@ internal sealed class RequestBody : IDisposable
         }
     }
 
-    /// <summary>For requests without a body: a body, which would be ignored, is rejected.</summary>
+    /// <summary>Rejects a body on a request that takes none, instead of silently ignoring it.</summary>
     public static async ValueTask<Problem?> UnwantedAsync(HttpContext context, string refusal)
     {
         if (context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }) return null;
@@ -71,8 +72,10 @@ internal sealed class RequestBody : IDisposable
         }
     }
 
-    /// <summary>Canceled if the client is too slow while memory is scarce.</summary>
-    /// <param name="enough">Bytes that suffice to refuse the body.</param>
+    /// <summary>
+    /// Reads the next part of the body. The read is canceled if the client is too slow while memory is scarce.
+    /// </summary>
+    /// <param name="enough">The number of further bytes that would put the body over its limit.</param>
     private static async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(
         HttpContext context, PipeReader reader, int enough)
     {

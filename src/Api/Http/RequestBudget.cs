@@ -4,7 +4,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace OrleansKv.Api.Http;
 
 /// <summary>
-/// The <see cref="Reservation"/> of an HTTP request. A request that is always admitted has none, and is never refused.
+/// Applies admission control to an HTTP request, through its <see cref="Reservation"/>. A request that is exempt has no
+/// reservation, and is never refused.
 /// </summary>
 internal static class RequestBudget
 {
@@ -12,7 +13,7 @@ internal static class RequestBudget
     public static Parsed<Reservation> Enter(this Admission admission, HttpContext context, ClientId client)
     {
         if (!admission.IsWithinRate(client.Address)) return Problems.TooManyRequests();
-        // Of a body whose length is not said, only one byte is known.
+        // A body without a Content-Length counts as one byte until it has arrived.
         long? changeBytes = context.Request.Method is "PUT" or "POST" or "DELETE"
             ? context.Request.ContentLength ?? (HasBody(context) ? 1 : 0)
             : null;
@@ -21,19 +22,21 @@ internal static class RequestBudget
         return reservation;
     }
 
-    /// <summary>Reserves bytes before they are held, if their number is known.</summary>
+    /// <summary>Reserves memory for the request; returns false if the budget is exhausted.</summary>
     public static bool TryTake(HttpContext context, long bytes) =>
         context.Features.Get<Reservation>() is not { } reservation || reservation.TryTake(bytes);
 
-    /// <summary>Called when the body has arrived.</summary>
-    /// <returns>False if it took so long that others have its place.</returns>
+    /// <summary>Confirms the request's write capacity once its body has arrived.</summary>
+    /// <returns>False if the body was slow or longer than declared, and there is no capacity for it now.</returns>
     public static bool TryStart(HttpContext context, long bodyBytes) =>
         context.Features.Get<Reservation>()?.Place is not { } place || place.TryStart(bodyBytes);
 
-    /// <summary>Called when the result is known: the place in the limit of changes is free again.</summary>
+    /// <summary>Releases the request's write capacity as soon as its result is known.</summary>
     public static void EndWork(HttpContext context) => context.Features.Get<Reservation>()?.Place?.Dispose();
 
-    /// <summary>Whether others may soon be refused because of what the request holds.</summary>
+    /// <summary>
+    /// Whether a budget that the request draws on is more than half used, so that others may soon be refused.
+    /// </summary>
     public static bool IsScarce(HttpContext context) => context.Features.Get<Reservation>()?.IsScarce == true;
 
     public static bool HasBody(HttpContext context) =>

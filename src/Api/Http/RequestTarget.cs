@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>The raw target of a request, cut at its query; nothing in it is decoded yet.</summary>
+/// <summary>The raw target of a request, split into path and query; nothing in it is decoded yet.</summary>
 internal readonly record struct RequestTarget(string Raw, int PathStart, int PathEnd)
 {
     /// <summary>The path without its first slash.</summary>
@@ -38,7 +38,7 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
 {
     public QueryStringEnumerable Pairs => new(text);
 
-    /// <returns>Null if the parameter is absent; empty if it has no value.</returns>
+    /// <returns>The decoded value; null if the parameter is absent, and empty if it has no value.</returns>
     public Parsed<string?> Find(string name, StringComparison spelling = StringComparison.Ordinal)
     {
         if (text.IsEmpty) return (string?)null;
@@ -53,7 +53,7 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
         return found is { } value ? Decode(name, value.Span) : (string?)null;
     }
 
-    /// <summary>Whether there is no parameter, or none with another name.</summary>
+    /// <summary>Whether the query has no parameters other than the given ones.</summary>
     public bool HasOnly(params ReadOnlySpan<string> names)
     {
         foreach (var pair in Pairs)
@@ -63,7 +63,10 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
 
     public bool Has(string name) => Find(name) is { Problem: not null } or { Value: not null };
 
-    /// <summary>A switch: absent is false; without a value, or "true", is true. Python writes True.</summary>
+    /// <summary>
+    /// Parses a Boolean parameter: false if absent, true if present without a value. Case is ignored, because Python
+    /// writes True.
+    /// </summary>
     public Parsed<bool> Flag(string name)
     {
         var found = Find(name);

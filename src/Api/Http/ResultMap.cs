@@ -2,10 +2,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>Results of the store as answers; those of changes follow from <see cref="OutcomeTable"/>.</summary>
+/// <summary>
+/// Maps the store's results to HTTP responses. Those for changes are derived from <see cref="OutcomeTable"/>.
+/// </summary>
 internal static class ResultMap
 {
-    /// <returns>Null if the change is committed.</returns>
+    /// <returns>The error response; null if the change is committed.</returns>
     public static Problem? ProblemOf(WriteResult result)
     {
         if (result is WriteResult.Committed) return null;
@@ -26,13 +28,15 @@ internal static class ResultMap
         return problem;
     }
 
+    /// <summary>Returns the error response for a change of one key; null if it committed.</summary>
     /// <param name="given">The condition as sent. If only the implied "key exists" fails, that is a 404.</param>
     public static Problem? ProblemOf(WriteResult result, Key key, Change change, Condition given) =>
         result is WriteResult.ConditionFailed && change.Condition != given
             ? Problems.NoSuchKey(key)
             : ProblemOf(result);
 
-    /// <param name="entry">Writes the entry, which may exist nowhere else.</param>
+    /// <summary>The error for a take from a queue whose outcome is unknown.</summary>
+    /// <param name="entry">Writes the entry into the response, since it may no longer exist anywhere else.</param>
     public static Problem MayBeTaken(Action<System.Text.Json.Utf8JsonWriter> entry) =>
         ProblemOf(new WriteResult.Unknown(""))! with
         {

@@ -1,15 +1,17 @@
 namespace OrleansKv.Api.Http;
 
 /// <summary>
-/// Unknown query parameters are ignored, except those by which a client means to guard its change: without them it
-/// would overwrite what it wants to keep, or leave a key that never expires. Likewise those that ask for other
-/// keys or revisions than the answer would have.
+/// Rejects the unknown query parameters that are dangerous to ignore. These are conditions and expiries, without which
+/// a client would overwrite data or leave a key that never expires, and parameters that ask for other keys or revisions
+/// than the response would contain.
 /// </summary>
 internal static class Safeguards
 {
     private const string IfAbsent = "?ifNoneMatch=* to change the key only if it is absent";
 
-    /// <summary>What other stores call a condition, a version or an expiry, and what does the same here.</summary>
+    /// <summary>
+    /// The parameter names that other stores use for conditions, versions and expiry, with their equivalents here.
+    /// </summary>
     private static readonly Habit[] Foreign =
     [
         new("?ifMatch=<revision>, or ?ifNoneMatch=* to create the key",
@@ -41,22 +43,25 @@ internal static class Safeguards
         ], "ttl", IsOff),
     ];
 
-    /// <summary>The parameters of this store, and what an operation must take for them to matter.</summary>
+    /// <summary>
+    /// This store's parameters for changes, each with the argument that an operation must accept for the parameter to
+    /// apply.
+    /// </summary>
     private static readonly (string Name, Takes Argument)[] Own =
     [
         ("ifMatch", Takes.Nothing), ("ifNoneMatch", Takes.Nothing), ("idempotencyKey", Takes.Nothing),
         ("ttl", Takes.Ttl), ("expiresAt", Takes.ExpiresAt), ("by", Takes.By),
     ];
 
-    /// <summary>How Consul and etcd ask for more than one key.</summary>
+    /// <summary>The parameters with which Consul and etcd ask for more than one key.</summary>
     private static readonly string[] Ranges = ["recurse", "recursive", "keys", "prefix", "rangeEnd"];
 
-    /// <summary>How Consul, S3 and /_/folder ask for fewer entries than a listing has.</summary>
+    /// <summary>The parameters with which Consul, S3 and /_/folder group or filter a listing.</summary>
     private static readonly string[] Levels = ["separator", "delimiter", "contains"];
 
     private static readonly string[] Revisions = ["rev", "revision", "startRevision"];
 
-    /// <summary>The problem with a read or a delete of one key whose query asks for a range, if any.</summary>
+    /// <summary>Rejects a single-key read or delete whose query asks for a range; otherwise returns null.</summary>
     public static Problem? OfOneKey(QueryText query) => Unsupported(
         query, Ranges,
         "this request is for one key; GET /_/keys?prefix=<prefix> lists the keys with a prefix, and "
@@ -65,12 +70,16 @@ internal static class Safeguards
     public static Problem? OfListing(QueryText query) =>
         OfRead(query) ?? Unsupported(query, Levels, "GET /_/folder lists one level, and finds keys");
 
-    /// <param name="known">A parameter that the request takes, if it is spelled exactly so.</param>
+    /// <summary>Rejects a read whose query asks for a revision in an unsupported way.</summary>
+    /// <param name="known">A revision parameter that this request does support, in exactly this spelling.</param>
     public static Problem? OfRead(QueryText query, string? known = null) => Unsupported(
         query, Revisions,
         "each key has its own revisions; GET /{key}?rev=N reads one, and GET /_/history?name={key} lists them", known);
 
-    /// <param name="operation">Null for a batch, whose operations have all of these as members.</param>
+    /// <summary>Rejects a change whose query has a condition or expiry that would be ignored.</summary>
+    /// <param name="operation">
+    /// The operation; null for a batch, where such settings belong in each operation's JSON.
+    /// </param>
     /// <returns>Null if no parameter would be dropped.</returns>
     public static Problem? ProblemOf(QueryText query, OperationInfo? operation)
     {
@@ -82,11 +91,11 @@ internal static class Safeguards
         return Unsupported(query, Revisions, "for a condition on the revision, use ifMatch");
     }
 
-    /// <summary>Whether the value of a parameter asks for what happens anyway.</summary>
+    /// <summary>Whether a parameter's value turns it off, so that ignoring the parameter is harmless.</summary>
     public static bool IsOff(ReadOnlySpan<char> value) => value is "false" or "False" or "0";
 
     /// <summary>Whether a change reads this parameter.</summary>
-    /// <param name="operation">Null: any operation.</param>
+    /// <param name="operation">The change's operation; null to ask whether any operation reads the parameter.</param>
     public static bool IsHonored(ReadOnlySpan<char> given, OperationInfo? operation)
     {
         foreach (var (name, argument) in Own)
@@ -127,7 +136,7 @@ internal static class Safeguards
     }
 
     /// <summary>Whether the given text is the name, ignoring case, hyphens and underscores.</summary>
-    /// <param name="name">A * at its end stands for any rest.</param>
+    /// <param name="name">The name to match. A trailing * matches any suffix.</param>
     private static bool IsLike(ReadOnlySpan<char> given, string name)
     {
         var stem = name.AsSpan().TrimEnd('*');
@@ -141,7 +150,10 @@ internal static class Safeguards
         return matched == stem.Length;
     }
 
-    /// <param name="Member">The parameter of this store. A change that ignores it may ignore these words too.</param>
+    /// <summary>Parameter names from other stores that mean the same, with advice on what to use instead.</summary>
+    /// <param name="Member">
+    /// The equivalent parameter here. An operation that ignores it may ignore these names too.
+    /// </param>
     /// <param name="IsHarmless">Whether a value asks for what happens anyway, as in nx=false.</param>
     private sealed record Habit(
         string Instead, string[] Words, string Member = "ifMatch", Func<ReadOnlySpan<char>, bool>? IsHarmless = null)

@@ -10,7 +10,8 @@ namespace OrleansKv.Api.Http;
 /// </summary>
 internal static class SlowClients
 {
-    /// <exception cref="ClientGoneException">The client did not read.</exception>
+    /// <summary>Sends a response body in chunks, each with its own timeout.</summary>
+    /// <exception cref="ClientGoneException">The client did not read in time.</exception>
     public static async ValueTask SendAsync(HttpContext context, ReadOnlyMemory<byte> answer)
     {
         RequestBudget.EndWork(context); // a change whose client is slow to read the answer must not hold up others
@@ -20,7 +21,7 @@ internal static class SlowClients
         await AcceptedAsync(context, to.WriteAsync(answer));
     }
 
-    /// <summary>Sends what was written to the answer.</summary>
+    /// <summary>Flushes the response.</summary>
     /// <exception cref="ClientGoneException">The client did not read.</exception>
     /// <remarks>
     /// The server resets a connection whose flush is canceled, even one that did not have to wait. So the cancellation
@@ -34,7 +35,7 @@ internal static class SlowClients
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Waits until the client has accepted, or sent, the next part.</summary>
+    /// <summary>Waits, with a timeout, until the client has received or sent the next chunk.</summary>
     /// <returns>False if it is too slow.</returns>
     public static async Task<bool> IsInTimeAsync(HttpContext context, Task transfer)
     {

@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>A time to live: seconds from the client, milliseconds in the store; 0 never expires.</summary>
+/// <summary>
+/// Parses times to live, which clients give in seconds and the store keeps in milliseconds. In the store, 0 means no
+/// expiry.
+/// </summary>
 internal static class Ttl
 {
     /// <summary>How the name of the query parameter is compared: many users write TTL.</summary>
@@ -15,7 +18,9 @@ internal static class Ttl
     public static readonly Problem GivenTwice = Problems.BadRequest(
         "The time to live is given more than once, in the query, a header or the body: use only ?ttl=60.");
 
-    /// <summary>From ?ttl= or the header Ttl, where "none" means that the key never expires.</summary>
+    /// <summary>
+    /// Parses the time to live from ?ttl= or the Ttl header, where "none" means that the key never expires.
+    /// </summary>
     /// <returns>Null if both are absent.</returns>
     public static Parsed<long?> Of(IHeaderDictionary headers, QueryText query)
     {
@@ -34,7 +39,9 @@ internal static class Ttl
         return ttl.Problem is { } outside ? outside : ttl.Value;
     }
 
-    /// <summary>From "expiresAt" in a query or a batch, spelled as in answers.</summary>
+    /// <summary>
+    /// Parses the "expiresAt" of a query or batch operation, a timestamp in the same format as in responses.
+    /// </summary>
     /// <returns>Unix milliseconds; 0 if it is absent.</returns>
     public static Parsed<long> ExpiryOf(Parsed<string?> expiresAt, long? ttl)
     {
@@ -48,7 +55,9 @@ internal static class Ttl
                 + "\"2030-01-31T13:00:00+01:00\".");
     }
 
-    /// <summary>In a query, the plus sign of an offset arrives as a space unless it was escaped.</summary>
+    /// <summary>
+    /// Restores the plus sign of a time zone offset, which arrives as a space in a query unless it was escaped.
+    /// </summary>
     private static string WithPlus(string time) =>
         time.LastIndexOf(' ') is >= 0 and var at ? $"{time[..at]}+{time[(at + 1)..]}" : time;
 

@@ -9,7 +9,10 @@ internal sealed class KeyEndpoint(StoreEngine engine, ReadEndpoint reads, WriteE
 
     public ValueTask<Problem?> AnswerAsync(ApiRequest request) => AnswerAsync(request, request.Path);
 
-    /// <summary>A path below /_/ that is no endpoint is a mistake, unless a legacy key of that name is found.</summary>
+    /// <summary>
+    /// Handles a path below /_/ that matches no endpoint. It is reported as reserved, unless a legacy key of that name
+    /// exists.
+    /// </summary>
     public async ValueTask<Problem?> AnswerReservedAsync(ApiRequest request) => await AnswerAsync(request) switch
     {
         { Status: StatusCodes.Status404NotFound or StatusCodes.Status503ServiceUnavailable } =>
@@ -18,8 +21,8 @@ internal sealed class KeyEndpoint(StoreEngine engine, ReadEndpoint reads, WriteE
     };
 
     /// <summary>
-    /// The key as a query parameter: the server rejects %00 in a path, and many clients fold "a/../b" before they send
-    /// it; a query arrives unchanged.
+    /// Handles /_/key, which takes the key as a query parameter. A query arrives unchanged, whereas the server rejects
+    /// %00 in a path, and many clients normalize "a/../b".
     /// </summary>
     public ValueTask<Problem?> AnswerNamedAsync(ApiRequest request)
     {

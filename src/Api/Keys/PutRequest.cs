@@ -44,7 +44,8 @@ internal static class PutRequest
     }
 }
 
-/// <param name="Ttl">Milliseconds; 0 never expires; null: not given.</param>
+/// <summary>The value and time to live that a write request carries.</summary>
+/// <param name="Ttl">The time to live in milliseconds; 0 for no expiry, and null if not given.</param>
 internal readonly record struct PutBody(Value? Value, long? Ttl);
 
 /// <summary>The JSON body of a PUT: {"value": any JSON}, and optionally "ttl": seconds or null.</summary>
@@ -55,7 +56,7 @@ internal static class Envelope
     private static readonly JsonReaderOptions Options = new() { MaxDepth = ValueJson.Depth + 1 };
 
     /// <summary>
-    /// The value is kept as its exact JSON text: numbers and white space are preserved.
+    /// Parses the body. The value is kept as its exact JSON text: numbers and white space are preserved.
     /// </summary>
     public static Parsed<PutBody> Parse(ReadOnlySpan<byte> body, int maxValueBytes)
     {

@@ -76,7 +76,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
             : Problems.NoValueAt(key, revision, history.Value);
     }
 
-    /// <returns>0 for the current one, as in etcd.</returns>
+    /// <returns>The revision requested by ?rev=, or 0 for the current one, as in etcd.</returns>
     private static Parsed<long> RevisionOf(QueryText query)
     {
         var found = query.Find(Rev);
@@ -124,7 +124,8 @@ internal sealed class ReadEndpoint(StoreEngine engine)
         raw || Representation.IsRaw(context.Request.Headers.Accept, found.Value.ContentType);
 
     /// <summary>
-    /// Stored bytes are untrusted: a browser must neither guess their type nor run them as part of this site.
+    /// Sends the raw value. Stored bytes are untrusted: a browser must neither guess their type nor run them as part of
+    /// this site.
     /// </summary>
     private static async ValueTask SendBytesAsync(HttpContext context, ReadResult.Found found)
     {
@@ -157,15 +158,17 @@ internal sealed class ReadEndpoint(StoreEngine engine)
     }
 }
 
-/// <summary>Whether a client wants the JSON envelope or the stored bytes.</summary>
+/// <summary>
+/// Negotiates whether a read returns the value wrapped in JSON (the envelope) or as its stored bytes.
+/// </summary>
 internal static class Representation
 {
     private static readonly MediaTypeHeaderValue Json = new(Value.Json);
     private static readonly MediaTypeHeaderValue Binary = new(Value.Binary);
 
     /// <summary>
-    /// By the quality that Accept gives to each: JSON means the envelope; the stored type, or application/octet-stream
-    /// by its name, means the bytes. If nothing fits, the envelope, as without Accept.
+    /// Whether the Accept header prefers the stored bytes to the JSON envelope. The stored media type, or an explicit
+    /// application/octet-stream, asks for the bytes. If nothing matches, or there is no header, the envelope is sent.
     /// </summary>
     /// <remarks>RFC 9110, section 12.5.1.</remarks>
     public static bool IsRaw(StringValues accept, string storedType)
@@ -181,7 +184,10 @@ internal static class Representation
         return bytes.Quality > 0 && bytes.CompareTo(envelope) > 0;
     }
 
-    /// <summary>What the most specific range for a type says. The order of the ranges decides between equals.</summary>
+    /// <summary>
+    /// A client's preference for a media type, from the most specific Accept range that matches it. The earlier range
+    /// wins a tie.
+    /// </summary>
     private readonly record struct Preference(double Quality, int Specificity, int Order) : IComparable<Preference>
     {
         public static Preference For(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges)

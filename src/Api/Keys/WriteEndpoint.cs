@@ -3,18 +3,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Keys;
 
-/// <summary>The operations of <see cref="OperationTable"/> as requests of their own, and POST /clear.</summary>
+/// <summary>Handles the single-key writes of <see cref="OperationTable"/>, POST /clear and POST /_/floor.</summary>
 internal sealed class WriteEndpoint(StoreEngine engine)
 {
     /// <summary>The query parameter that names the operation of a POST.</summary>
     public const string Op = "op";
 
-    /// <summary>The valid values of that parameter, for messages.</summary>
+    /// <summary>The names of the operations that a POST accepts in ?op=, for error messages.</summary>
     public static readonly string Posted =
         Problems.Either(OperationTable.All.Where(row => row.Method == "POST").Select(row => row.Name));
 
     private const string Floor = "floor";
 
+    /// <summary>Returns the operation that a write request asks for.</summary>
     /// <param name="method">PUT, DELETE or POST.</param>
     public static Parsed<OperationInfo> OperationOf(string method, QueryText query)
     {
@@ -32,7 +33,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         var parsed = await ChangeRequest.ReadAsync(request, key, operation, engine);
         if (parsed.Problem is { } problem) return problem;
         var (change, given) = parsed.Value;
-        // The first attempt of a request that its client may retry.
+        // Note when a first attempt with an idempotency key arrived, in case its client has to retry.
         var received = change is { Fingerprint: not 0, RepeatAge.Ticks: 0 }
             ? engine.Time.GetUtcNow().ToUnixTimeMilliseconds()
             : 0;
@@ -47,7 +48,8 @@ internal sealed class WriteEndpoint(StoreEngine engine)
     }
 
     /// <summary>
-    /// Rejects any other parameter or body: a client that sends one intends to delete less than everything.
+    /// Handles POST /clear. A body, or any parameter but ?floor=, is rejected, because that client probably means to
+    /// delete less than everything.
     /// </summary>
     public async ValueTask<Problem?> ClearAsync(ApiRequest request)
     {
@@ -63,7 +65,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>POST /_/floor: one step of raising the revision floor without a clear.</summary>
+    /// <summary>POST /_/floor: one step of raising the lower bound for future revisions, without a clear.</summary>
     public async ValueTask<Problem?> RaiseFloorAsync(ApiRequest request)
     {
         const string Usage =
@@ -90,7 +92,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         return null;
     }
 
-    /// <returns>0 if the parameter is absent: the revisions continue as they are.</returns>
+    /// <returns>The requested lower bound for future revisions; 0 if the parameter is absent.</returns>
     private static Parsed<long> FloorOf(QueryText query, string name)
     {
         var given = query.Find(name);

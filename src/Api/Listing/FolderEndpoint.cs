@@ -2,7 +2,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Listing;
 
-/// <summary>GET /_/folder and POST /_/delete. Older nodes refuse these paths; they would ignore parameters.</summary>
+/// <summary>
+/// Handles GET /_/folder and POST /_/delete. They have their own paths because an older node refuses an unknown path,
+/// but would silently ignore a new parameter.
+/// </summary>
 internal sealed class FolderEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> ReadAsync(ApiRequest request)

@@ -39,7 +39,7 @@ internal sealed class ListEndpoint(StoreEngine engine)
         return null;
     }
 
-    /// <returns>Null if there is a page.</returns>
+    /// <returns>The error response for a failed listing; null if it succeeded.</returns>
     public static Problem? ProblemOf(Result<ListResult> page) =>
         page.Refusal is { } refusal ? Problems.Of(refusal)
         : page.Value.Error is { } error ? ResultMap.Unavailable(error)
@@ -58,7 +58,7 @@ internal sealed class ListEndpoint(StoreEngine engine)
             json.WriteEndObject();
         }
         json.WriteEndArray();
-        // It also shows the client that the node has understood more than the prefix.
+        // The count also shows the client that the node has understood more than the prefix.
         if (!request.Query.IsPlain) json.WriteNumber("count"u8, page.Count);
         json.WriteString("cursor"u8, page.Cursor is { } cursor ? Cursor.Of(cursor) : null);
         json.WriteBoolean("complete"u8, page.Cursor is null);

@@ -30,7 +30,8 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         return new ListRequest(wanted, values.Value);
     }
 
-    /// <returns>The request for the first key of the range.</returns>
+    /// <summary>Parses the prefix, bounds and direction of a range.</summary>
+    /// <returns>A query for the first key of the range.</returns>
     public static Parsed<ListQuery> RangeOf(QueryText query)
     {
         var (prefix, from, to) = (query.Find("prefix"), BoundOf(query, "from"), BoundOf(query, "to"));
@@ -45,7 +46,9 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
         return range.Problem is { } contradiction ? Problems.BadRequest(contradiction) : range;
     }
 
-    /// <summary>An empty bound is ignored, because forms and scripts send one for an unset field.</summary>
+    /// <summary>
+    /// Parses one bound of a range. An empty bound is ignored, because forms and scripts send one for an unset field.
+    /// </summary>
     private static Parsed<string?> BoundOf(QueryText query, string name)
     {
         var bound = query.Find(name);

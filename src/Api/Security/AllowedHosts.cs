@@ -20,11 +20,12 @@ public sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<stri
     private volatile List<StringSegment> _listed = Listed(names);
     private volatile List<StringSegment> _known = Known(addresses);
 
-    /// <summary>The cluster file has changed.</summary>
+    /// <summary>Replaces the allowed names after the cluster file has changed.</summary>
     public void Update(IEnumerable<string> newAddresses, IEnumerable<string> newNames) =>
         (_known, _listed) = (Known(newAddresses), Listed(newNames));
 
-    /// <param name="header">The raw Host header: the framework throws on invalid Punycode.</param>
+    /// <summary>Whether a request's host is allowed.</summary>
+    /// <param name="header">The raw Host header, because the framework's parsed one throws on invalid Punycode.</param>
     public bool Contains(string header)
     {
         // HTTP/1.0 does not require a Host, and browsers do not use it.
@@ -49,8 +50,8 @@ public sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<stri
 }
 
 /// <summary>
-/// Prevents a page on another site from changing the store through the browser of its visitor. A browser sends a
-/// POST without asking first. PUT and DELETE need a CORS permission, which nodes never give but a proxy might.
+/// Prevents a page on another site from changing the store through the browser of its visitor. A browser sends a POST
+/// without a preflight request. PUT and DELETE need a CORS permission, which nodes never give but a proxy might.
 /// </summary>
 internal static class CrossSite
 {
@@ -67,9 +68,9 @@ internal static class CrossSite
     }
 
     /// <summary>
-    /// The page is the cluster's if the browser called both by the same address. A proxy may have replaced that address
-    /// in the Host header; then the name of the page has to be under "hosts" in the cluster file. A name alone is not
-    /// enough: another program may serve pages at another port of it.
+    /// Whether a page's origin is this cluster, that is, the address to which the browser sent the request. If a proxy
+    /// has rewritten the Host header, the page's name must be under "hosts" in the cluster file. A matching name alone
+    /// is not enough, because another program may serve pages on another port.
     /// </summary>
     private static bool IsOwn(HostString page, IHeaderDictionary headers, AllowedHosts hosts)
     {
@@ -88,7 +89,8 @@ internal static class CrossSite
         one.Host.Equals(other.Host, StringComparison.OrdinalIgnoreCase) && PortOf(one) == PortOf(other);
 
     /// <summary>
-    /// Null for the default ports: browsers omit them, and a proxy that ends TLS changes one to the other.
+    /// Returns an address's port, or null for 80 and 443: browsers omit those, and a proxy that terminates TLS changes
+    /// one to the other.
     /// </summary>
     private static int? PortOf(HostString address) => address.Port is 80 or 443 ? null : address.Port;
 

@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http;
 namespace OrleansKv.Api.Security;
 
 /// <summary>
-/// Finds the grant of a request, by the certificate of its connection or by its token. A request that the engine would
-/// forbid is refused here already, before it takes room or its body is read.
+/// Authenticates and authorizes a request, by its connection's certificate or by its token. A request that the engine
+/// would forbid is refused here, before it reserves capacity or its body is read.
 /// </summary>
 internal sealed class Gate(StoreEngine engine)
 {
@@ -12,7 +12,10 @@ internal sealed class Gate(StoreEngine engine)
 
     private static readonly Grant Public = new("anyone", Role.None, []);
 
-    /// <param name="application">The one whose path precedes <paramref name="path"/>; null: none.</param>
+    /// <summary>Returns the caller's permissions, or the error if they do not cover the route.</summary>
+    /// <param name="application">
+    /// The application that the URL names before <paramref name="path"/>; null if none.
+    /// </param>
     public async ValueTask<Parsed<Grant>> AdmitAsync(
         HttpContext context, Route route, string path, QueryText query, string? application)
     {
@@ -34,10 +37,12 @@ internal sealed class Gate(StoreEngine engine)
     }
 
     /// <summary>
-    /// A watch may last for months, and ends when its token is revoked, even if it was created again with fewer rights,
-    /// or when the node whose certificate it has is removed.
+    /// Periodically rechecks the credentials of a watch, which may last for months. The watch must end when its token
+    /// is revoked or recreated with too few rights, or when the node whose certificate it uses is removed.
     /// </summary>
-    /// <returns>Is canceled when the token no longer allows reading these keys.</returns>
+    /// <returns>
+    /// A cancellation token that is canceled when the credentials no longer allow reading these keys.
+    /// </returns>
     public CancellationToken KeepChecking(ApiRequest request, string prefix)
     {
         var context = request.Context;
@@ -65,7 +70,9 @@ internal sealed class Gate(StoreEngine engine)
         }
     }
 
-    /// <returns>A problem if the query does not say which keys are meant: the handler would refuse it too.</returns>
+    /// <returns>
+    /// The key or prefix for which the request needs permission, or an error if its parameter is malformed.
+    /// </returns>
     private static Parsed<string?> KeysOf(Route route, string path, QueryText query) => route.Keys switch
     {
         KeysIn.Nothing => (string?)null,

@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Security;
 
-/// <summary>/_/tokens. The creator of a token sends its hash: the secret does not leave that machine.</summary>
+/// <summary>
+/// Lists, creates and revokes access tokens at /_/tokens. The creator sends only the token's hash, so the secret stays
+/// on its machine.
+/// </summary>
 internal sealed class TokenEndpoint(StoreEngine engine)
 {
     private const int LongestBody = 64 * 1024;

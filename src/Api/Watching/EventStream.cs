@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Api.Watching;
 
-/// <summary>Events in the format of server-sent events (WHATWG HTML, section 9.2).</summary>
+/// <summary>Writes watch events as server-sent events (WHATWG HTML, section 9.2).</summary>
 internal sealed class EventStream : IDisposable
 {
     public const string MediaType = "text/event-stream";
@@ -48,7 +48,9 @@ internal sealed class EventStream : IDisposable
         to.Write("\n"u8);
     }
 
-    /// <summary>A JSON value is sent as it was stored, and may contain line ends.</summary>
+    /// <summary>
+    /// Writes an event's data with a "data:" field for each line, because stored JSON may contain line breaks.
+    /// </summary>
     private static void WriteData(IBufferWriter<byte> to, ReadOnlySpan<byte> data)
     {
         while (true)
@@ -65,7 +67,7 @@ internal sealed class EventStream : IDisposable
     private ReadOnlySpan<byte> DataOf(WatchEvent e, bool withValues)
     {
         _json.ResetWrittenCount();
-        // At once to the size of a large value in base64, instead of by doubling.
+        // Grow the buffer to the base64 size of a large value in one step, instead of by doubling.
         if (withValues && e.Value is { Bytes.Length: > ApiLimits.KeptBuffer and var length })
             _json.GetSpan(ApiLimits.EventOverhead + (length / 3 * 4));
         _writer.Reset();

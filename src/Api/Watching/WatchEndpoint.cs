@@ -19,7 +19,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         if (opening is WatchOpening.Gone { Reason: var gone }) return Problems.Gone(gone);
         if (opening is WatchOpening.Unavailable { Reason: var not }) return ResultMap.CannotWatch(not);
         var events = ((WatchOpening.Opened)opening).Events;
-        // Older nodes ignore the parameter, and would skip revisions without a word.
+        // Confirm the parameter, because older nodes ignore it and would silently skip revisions.
         if (parsed.Value.Query.History) context.Response.Headers["Watch-History"] = "true";
         // A node that stops ends its answers, so that clients resume at another node immediately.
         var revoked = gate.KeepChecking(request, parsed.Value.Query.Prefix);
@@ -32,7 +32,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         catch (OperationCanceledException) when (
             life.ApplicationStopping.IsCancellationRequested || revoked.IsCancellationRequested)
         {
-            // An end between two events is a complete answer.
+            // Ending between two events leaves a well-formed response.
         }
         return null;
     }
@@ -76,6 +76,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         }
     }
 
+    /// <summary>Sends an event with a large value, once there is memory for it.</summary>
     /// <returns>False if too many values wait to be sent: the answer ends, and the client can resume.</returns>
     private async Task<bool> TrySendLargeAsync(
         HttpContext context, EventStream stream, WatchEvent e, CancellationToken ended)
@@ -88,7 +89,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
     }
 
     /// <summary>
-    /// While nothing arrives, not even a heartbeat of the store, sends a bare heartbeat.
+    /// Waits for the next event, and sends heartbeats while the store is silent. Returns false if the watch has ended.
     /// </summary>
     private async Task<bool> ArrivesAsync(Task<bool> next, HttpContext context, CancellationToken ended)
     {

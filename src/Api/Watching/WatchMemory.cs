@@ -1,13 +1,16 @@
 namespace OrleansKv.Api.Watching;
 
 /// <summary>
-/// Bounds the values that are on their way to watchers. A watcher takes a share before it encodes a value, and returns
-/// it when its client has accepted the value. When there is none left, the watcher that has held its share longest is
-/// cut off if its client is slow; it can resume after its last event.
+/// Limits the memory for large values that are being sent to watchers. A watcher reserves memory before it encodes a
+/// value, and releases it once its client has received the value. When memory runs out, the holder of the oldest
+/// reservation is disconnected if it is slow; it can resume after its last event.
 /// </summary>
 internal sealed class WatchMemory(LimitOptions options, TimeProvider clock) : IDisposable
 {
-    /// <summary>The value, its encoded event, and the same in the buffers of the connection.</summary>
+    /// <summary>
+    /// How many copies of a value are charged: the value, its encoded event, and that event in the connection's
+    /// buffers.
+    /// </summary>
     private const int Copies = 3;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
@@ -15,19 +18,24 @@ internal sealed class WatchMemory(LimitOptions options, TimeProvider clock) : ID
     private readonly long _most = options.MaxWatchBytes;
     private readonly Lock _gate = new();
 
-    /// <summary>Held by the watcher whose turn it is: only one looks for a share again and again.</summary>
+    /// <summary>Lets only one of the waiting watchers poll for free memory at a time.</summary>
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>Shares in use, oldest first.</summary>
+    /// <summary>The memory reservations in use, oldest first.</summary>
     private readonly LinkedList<Share> _shares = new();
 
-    /// <summary>Values of the watchers that wait for a share; many may wait with the same one.</summary>
+    /// <summary>
+    /// The values that are waiting for memory, each with the number of watchers that want to send it.
+    /// </summary>
     private readonly Dictionary<Value, int> _waiting = new(ReferenceEqualityComparer.Instance);
     private long _taken;
     private long _waitingBytes;
 
+    /// <summary>Waits for the memory to send a value.</summary>
     /// <param name="cutOff">Closes the connection of the client.</param>
-    /// <returns>A share, to be disposed; null if too many values are waiting already: the watch must end.</returns>
+    /// <returns>
+    /// A reservation, to be disposed; null if too many values are waiting already: the watch must end.
+    /// </returns>
     public async ValueTask<Share?> TakeAsync(Value value, Action cutOff, CancellationToken cancellation)
     {
         var share = new Share(this, Copies * JsonBody.BytesOf(value), clock.GetTimestamp(), cutOff);

@@ -5,9 +5,9 @@ using System.Threading.RateLimiting;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Admits requests while there is room, and shares a full budget among the clients. Only listings have a queue, since
-/// they have few slots. Any other request is refused immediately, or its door tries again for a short while. A refused
-/// request was not carried out.
+/// Admission control: admits requests while the node is within its budgets for requests, memory and writes, and divides
+/// an exhausted budget fairly among clients. Only listings are queued, since few may run at a time. Any other request
+/// is refused, immediately or after a short wait. A refused request was not carried out.
 /// </summary>
 public sealed class Admission : IDisposable
 {
@@ -32,17 +32,21 @@ public sealed class Admission : IDisposable
                 RateLimitPartition.GetTokenBucketLimiter(address, _ => Bucket(_limits.MaxRequestsPerSecond)));
     }
 
-    /// <summary>What requests in progress hold.</summary>
+    /// <summary>The memory, in bytes, that requests in progress have reserved.</summary>
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>The requests of clients so far, admitted or not, without those that only monitor the node.</summary>
+    /// <summary>
+    /// The number of client requests so far, admitted or not, excluding those that only monitor the node.
+    /// </summary>
     public long Served => Interlocked.Read(ref _served);
 
     internal RequestSlots Requests { get; }
 
     internal ListingSlots Listings { get; }
 
-    /// <summary>All of these are zero on an idle node.</summary>
+    /// <summary>
+    /// Registers the metrics that show how much of each budget is in use. All are zero on an idle node.
+    /// </summary>
     public void Measure(Meter meter)
     {
         meter.CreateObservableUpDownCounter<long>(
@@ -63,8 +67,9 @@ public sealed class Admission : IDisposable
 
     public void CountServed() => Interlocked.Increment(ref _served);
 
-    /// <param name="changeBytes">The length that the body of a change claims to have; null for a read.</param>
-    /// <returns>To be disposed when the request ends; null if there is no room.</returns>
+    /// <summary>Admits a request if the node has capacity for it.</summary>
+    /// <param name="changeBytes">The declared body length of a write; null for a read.</param>
+    /// <returns>The reservation, to be disposed when the request ends; null if the node is at capacity.</returns>
     public Reservation? TryEnter(long? changeBytes, ClientId client = default)
     {
         if (!TryRequest(client)) return null;
@@ -78,25 +83,30 @@ public sealed class Admission : IDisposable
 
     public void Dispose() => _rates?.Dispose();
 
-    /// <summary>Takes the slot of a request; <see cref="EndRequest"/> frees it.</summary>
+    /// <summary>
+    /// Counts a request as in progress until <see cref="EndRequest"/>; returns false at the request limit.
+    /// </summary>
     public bool TryRequest(ClientId client = default) => Requests.TryTake(client);
 
     public void EndRequest(ClientId client) => Requests.Return(client);
 
-    /// <summary>For a change whose value has arrived; null if there is no room, even after a while.</summary>
+    /// <summary>
+    /// Reserves write capacity for a change whose value has arrived. Waits briefly, and returns null if there is still
+    /// none.
+    /// </summary>
     internal ValueTask<WorkLimit.Place?> PlaceAsync(long valueBytes, ClientId client) =>
         _changes.TryEnter(valueBytes, hasArrived: true, client) is { } place
             ? new(place)
             : WaitForPlaceAsync(valueBytes, client);
 
     /// <summary>
-    /// One large transaction at a time may write, and one may read. Side by side, all would take too long for their
-    /// locks, and none would commit.
+    /// Queues a large transaction: one that writes and one that only reads may run at a time. If more ran concurrently,
+    /// all would hold their locks too long, and none would commit.
     /// </summary>
     internal Turns<bool>.Turn EnterLarge(bool mayWrite) =>
         _large.Enter([mayWrite], (long)EngineLimits.BatchTime.TotalMilliseconds);
 
-    /// <summary>For bytes that are held already and cannot be refused.</summary>
+    /// <summary>Charges bytes to the memory budget even beyond its limit, because they are already allocated.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
     public void Return(long bytes) => Interlocked.Add(ref _bytes, -bytes);
@@ -108,7 +118,8 @@ public sealed class Admission : IDisposable
         return false;
     }
 
-    /// <param name="run">Carries out a large batch of writes, with so many at a time.</param>
+    /// <summary>Runs a large batch of writes, with less concurrency the more such batches are running.</summary>
+    /// <param name="run">Runs the batch. Its argument is the allowed concurrency.</param>
     internal async Task<T> InBulkAsync<T>(Func<int, Task<T>> run)
     {
         try
@@ -123,19 +134,24 @@ public sealed class Admission : IDisposable
         }
     }
 
-    /// <summary>Whether more than half of the bytes, or for a listing of the listings, is in use.</summary>
+    /// <summary>
+    /// Whether more than half of the memory budget is in use or, for a listing, more than half of the allowed listings
+    /// are running.
+    /// </summary>
     public bool IsScarce(bool isListing) =>
         Bytes > _limits.MaxRequestBytes / 2
         || (isListing && Listings.Running > EngineLimits.ParallelLists / 2);
 
-    /// <summary>How long a client may take to accept the next <see cref="EngineLimits.SentAtATime"/>.</summary>
+    /// <summary>
+    /// How long a client may take to receive the next <see cref="EngineLimits.SentAtATime"/> bytes of a response.
+    /// </summary>
     public TimeSpan SendTimeout(bool isScarce) => TimeSpan.FromSeconds(isScarce
         ? EngineLimits.ScarceSeconds
         : Math.Clamp(
             EngineLimits.SentAtATime / _limits.MinBytesPerSecond, EngineLimits.MinSendSeconds,
             EngineLimits.MaxSendSeconds));
 
-    /// <summary>Tries with growing pauses, for <see cref="EngineLimits.RoomTimeout"/>.</summary>
+    /// <summary>Retries a reservation with growing pauses, for up to <see cref="EngineLimits.RoomTimeout"/>.</summary>
     /// <returns>False if there is still no room.</returns>
     public async ValueTask<bool> WaitForRoomAsync(Func<bool> tryTake)
     {

@@ -1,25 +1,30 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Bounds that are the same at every door and are no option, each with its reason.</summary>
+/// <summary>The fixed limits of the engine. They apply to every client interface and cannot be configured.</summary>
 public static class EngineLimits
 {
     /// <summary>
-    /// Listings at a time; the next one waits. Each holds <see cref="Limits.PageBytes"/> of values and a few more.
+    /// The maximum number of concurrent listings; further ones wait. Each may hold slightly more than
+    /// <see cref="Limits.PageBytes"/> of values.
     /// </summary>
     public const int ParallelLists = 16;
 
-    /// <summary>Listings that may wait: about as many as a node serves within <see cref="ListWait"/>.</summary>
+    /// <summary>
+    /// The maximum number of queued listings: about as many as a node serves within <see cref="ListWait"/>.
+    /// </summary>
     public const int WaitingLists = 2048;
 
-    /// <summary>Bytes of an answer that are sent at a time.</summary>
+    /// <summary>The size, in bytes, of the chunks in which a response is sent.</summary>
     public const int SentAtATime = 64 * 1024;
 
-    /// <summary>Smaller answers and events, in bytes, need no reservation.</summary>
+    /// <summary>
+    /// The memory, in bytes, that a request or watch event may use even when its memory budget is exhausted.
+    /// </summary>
     public const int SmallValue = 16 * 1024;
 
     /// <summary>
-    /// The least and the most time, in seconds, that a client may take to accept <see cref="SentAtATime"/>, whatever
-    /// the slowest rate: one that does not read is cut off within a minute.
+    /// The bounds, in seconds, of the time that a client gets to receive <see cref="SentAtATime"/> bytes, whatever
+    /// minimum rate is configured. They ensure that a client that stops reading is disconnected within a minute.
     /// </summary>
     public const int MinSendSeconds = 5;
 
@@ -27,25 +32,24 @@ public static class EngineLimits
     public const int MaxSendSeconds = 20;
 
     /// <summary>
-    /// Seconds that a client may take to accept <see cref="SentAtATime"/>, or to send as much of a request, while more
-    /// than half of the memory for requests, or of the places for listings, is in use. So slow clients never hold more
-    /// than half.
+    /// The seconds that a client gets to receive or send <see cref="SentAtATime"/> bytes while more than half of the
+    /// request memory, or of the allowed listings, is in use. This keeps slow clients from tying up more than half.
     /// </summary>
     public const int ScarceSeconds = 1;
 
     /// <summary>
-    /// Concurrent writes of a large batch that runs alone: with fewer, frames and commits are small and cost more. A
-    /// second batch gets half as many, and so on.
+    /// The number of concurrent writes for a large batch that runs alone. With fewer, network frames and commits are
+    /// small and cost more. A second batch gets half as many, and so on.
     /// </summary>
     public const int BulkWrites = 384;
 
     /// <summary>
-    /// Batches at a time that get a part of <see cref="BulkWrites"/>: those of an import. More would only lengthen the
-    /// queues, so the others get as many as a small batch.
+    /// How many concurrent batches get a part of <see cref="BulkWrites"/>: as many as an import sends. More would only
+    /// lengthen the queues, so further batches run with the concurrency of a small one.
     /// </summary>
     public const int ParallelBulks = 3;
 
-    /// <summary>Edits of one key that share a draft.</summary>
+    /// <summary>The maximum number of waiting edits of one key that are combined into one write.</summary>
     public const int EditsTogether = 256;
 
     /// <summary>
@@ -53,14 +57,17 @@ public static class EngineLimits
     /// </summary>
     public static readonly TimeSpan BatchTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a call waits for room in the budgets, if its door waits at all.</summary>
+    /// <summary>How long a call waits for capacity before it is refused, on the interfaces that wait at all.</summary>
     public static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a listing waits for a slot. With the time of the listing itself, that is less than a client's attempt.
+    /// How long a listing waits for its turn. The wait and the listing together must fit within a client's timeout for
+    /// one attempt.
     /// </summary>
     public static readonly TimeSpan ListWait = TimeSpan.FromSeconds(3);
 
-    /// <summary>After this time no further compare-and-set is tried: clients commonly give up after 5 s.</summary>
+    /// <summary>
+    /// How long an edit or a push may wait before no further attempt is made. Clients commonly give up after 5 s.
+    /// </summary>
     public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);
 }

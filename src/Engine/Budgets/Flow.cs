@@ -3,13 +3,13 @@ using System.Net;
 namespace OrleansKv.Engine;
 
 /// <summary>A client, as far as a node can tell clients apart.</summary>
-/// <param name="Address">Null if the door does not know it.</param>
-/// <param name="Holder">The holder of its token or certificate.</param>
+/// <param name="Address">The client's IP address; null if unknown.</param>
+/// <param name="Holder">The name of the client's token or certificate.</param>
 public readonly record struct ClientId(IPAddress? Address, string? Holder);
 
 /// <summary>
-/// The requests of one client that have about the same size. A full budget is shared among flows. The size counts
-/// because clients behind a proxy look like one, and the small requests among theirs must still get through.
+/// The unit of fair sharing under overload: the requests of one client that have about the same size. Size matters
+/// because clients behind a proxy look like one client, and their small requests must still get through.
 /// </summary>
 internal readonly record struct Flow(ClientId Client, RequestSize Size)
 {

@@ -12,7 +12,8 @@ internal sealed class Holdings<T>
 
     public long Of(T holder) => _held.GetValueOrDefault(holder);
 
-    /// <param name="amount">Negative for what is returned.</param>
+    /// <summary>Adjusts the amount that a holder has.</summary>
+    /// <param name="amount">Positive to take from the budget, negative to give back.</param>
     public void Add(T holder, long amount)
     {
         ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_held, holder, out _);

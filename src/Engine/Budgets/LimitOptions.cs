@@ -3,26 +3,33 @@ using Microsoft.Extensions.Options;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The limits of a node's ports: "limits" in the cluster file. The sizes of one record (<see cref="Limits"/>)
-/// are part of the format and bound these.
+/// The configurable limits on client requests: "limits" in the cluster file. They cannot exceed the key and value sizes
+/// of the storage format (<see cref="Limits"/>).
 /// </summary>
 /// <remarks>docs/http.md has them as a table.</remarks>
 public sealed class LimitOptions
 {
-    /// <summary>A client that watches has a second connection for its calls, and other clients need some.</summary>
+    /// <summary>
+    /// The default connection limit. It allows two for each watching client (one for the watch, one for its calls), and
+    /// some for other clients.
+    /// </summary>
     public const int DefaultConnections = 25_000;
 
     private const string Section = "limits";
 
-    /// <summary>Longest key, in bytes of UTF-8: it travels in every message of its register.</summary>
+    /// <summary>
+    /// The maximum key length, in bytes of UTF-8. Every consensus message about a key includes the key.
+    /// </summary>
     [OptionRange(1, Limits.KeyBytes, "bytes")]
     public int MaxKeyBytes { get; set; } = Limits.KeyBytes;
 
-    /// <summary>Longest value, in bytes: it is copied whole to every replica on every change.</summary>
+    /// <summary>The maximum value length, in bytes. A value is copied whole to every replica on every change.</summary>
     [OptionRange(1, Limits.ValueBytes, "bytes")]
     public int MaxValueBytes { get; set; } = Limits.ValueBytes;
 
-    /// <summary>Operations in one batch: it is one request until the last one ends.</summary>
+    /// <summary>
+    /// The maximum number of operations in a batch, which counts as one request until its last operation ends.
+    /// </summary>
     [OptionRange(1, 1000, "operations")]
     public int MaxBatchOperations { get; set; } = 1000;
 
@@ -30,11 +37,16 @@ public sealed class LimitOptions
     [OptionRange(1024, 64 * 1024 * 1024, "bytes")]
     public int MaxBatchBytes { get; set; } = 8 * 1024 * 1024;
 
-    /// <summary>Bytes of values in one batch's answer, and one value more: it is held in memory whole.</summary>
+    /// <summary>
+    /// The maximum bytes of values in a batch's response, which is held in memory whole. The first value that is read
+    /// may exceed it, and so may values returned by changes that have already begun.
+    /// </summary>
     [OptionRange(1024, 64 * 1024 * 1024, "bytes")]
     public int MaxBatchAnswerBytes { get; set; } = 8 * 1024 * 1024;
 
-    /// <summary>All headers of a request, in bytes: a key in them is encoded.</summary>
+    /// <summary>
+    /// The maximum total size of a request's headers, in bytes. It must leave room for an encoded key.
+    /// </summary>
     [OptionRange(4096, 1024 * 1024, "bytes")]
     public int MaxHeaderBytes { get; set; } = 32 * 1024;
 
@@ -43,43 +55,48 @@ public sealed class LimitOptions
     public int HeaderSeconds { get; set; } = 10;
 
     /// <summary>
-    /// Slowest body or answer, in bytes a second over five seconds: a slow client holds memory of the node.
+    /// The minimum transfer rate of a request body or response, in bytes a second over five seconds. A slow client ties
+    /// up the node's memory.
     /// </summary>
     [OptionRange(1, 1024 * 1024, "bytes a second")]
     public int MinBytesPerSecond { get; set; } = 1024;
 
     /// <summary>
-    /// Open connections. For the next one, the connection that has been idle longest is closed. Each costs some ten
-    /// kilobytes.
+    /// The maximum number of open connections, each of which costs roughly ten kilobytes. At the limit, a new
+    /// connection replaces the one that has been idle longest.
     /// </summary>
     [OptionRange(1, 1_000_000, "connections")]
     public int MaxConnections { get; set; } = DefaultConnections;
 
-    /// <summary>Requests in progress, without watches; the next is a 503, unless its client has few.</summary>
+    /// <summary>
+    /// The maximum number of requests in progress, excluding watches. Further requests get a 503, unless their client
+    /// has only a few in progress.
+    /// </summary>
     [OptionRange(1, 100_000, "requests")]
     public int MaxRequests { get; set; } = 1024;
 
     /// <summary>
-    /// Bytes of bodies and values that requests in progress hold, and their copies; the next is a 503.
+    /// The memory budget, in bytes, for the bodies and values of requests in progress, including copies. Requests
+    /// beyond it get a 503.
     /// </summary>
     [OptionRange(4 * 1024 * 1024, 16L * 1024 * 1024 * 1024, "bytes")]
     public long MaxRequestBytes { get; set; } = 128 * 1024 * 1024;
 
     /// <summary>
-    /// Requests a second from one address, and as many in a burst; the next is a 429. 0, the default, is no limit:
-    /// behind a proxy all clients have one address.
+    /// The rate limit and burst size for one client address; further requests get a 429. The default, 0, means no
+    /// limit, because behind a proxy all clients have the same address.
     /// </summary>
     [OptionRange(0, 1_000_000, "requests a second")]
     public int MaxRequestsPerSecond { get; set; }
 
-    /// <summary>Open watches; the next is a 503. Each keeps a buffer.</summary>
+    /// <summary>The maximum number of open watches, each of which keeps a buffer. Further watches get a 503.</summary>
     /// <remarks>Enforced by the store, because it applies to watches over HTTP and over Orleans together.</remarks>
     [OptionRange(1, 100_000, "watchers")]
     public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
 
     /// <summary>
-    /// Bytes of large values on their way to watchers, and their copies; as many again may wait. Then watches end, and
-    /// clients resume them.
+    /// The memory budget, in bytes, for large values being sent to watchers, including copies. As many bytes again may
+    /// be queued; beyond that, watches are closed and their clients resume them.
     /// </summary>
     [OptionRange(4 * 1024 * 1024, 16L * 1024 * 1024 * 1024, "bytes")]
     public long MaxWatchBytes { get; set; } = 64 * 1024 * 1024;

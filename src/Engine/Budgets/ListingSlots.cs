@@ -1,14 +1,14 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Bounds the listings in progress, and lets a burst wait for them. Each <see cref="Flow"/> has its own line, and the
-/// lines are served in rotation, so a long one delays the others by only one listing a round.
+/// Limits the number of concurrent listings, and queues the rest. Each <see cref="Flow"/> has its own queue, and the
+/// queues are served round-robin, so a long one delays the others by only one listing a round.
 /// </summary>
 internal sealed class ListingSlots(TimeProvider clock)
 {
     private readonly Lock _gate = new();
 
-    /// <summary>The lines that are not empty. The first one is served next.</summary>
+    /// <summary>The nonempty queues of waiting listings. The first one is served next.</summary>
     private readonly OrderedDictionary<Flow, List<Waiter>> _lines = [];
     private int _running;
     private int _waiting;
@@ -17,7 +17,8 @@ internal sealed class ListingSlots(TimeProvider clock)
 
     public int Waiting => Volatile.Read(ref _waiting);
 
-    /// <returns>True if the caller has a slot, and must <see cref="Leave"/>; false if it is refused.</returns>
+    /// <summary>Waits until a listing may run.</summary>
+    /// <returns>True if it may, and the caller must then call <see cref="Leave"/>; false if it is refused.</returns>
     public async Task<bool> EnterAsync(Flow flow, CancellationToken cancellation)
     {
         Waiter waiter;
@@ -41,7 +42,7 @@ internal sealed class ListingSlots(TimeProvider clock)
         return false;
     }
 
-    /// <summary>Hands the slot directly to the next waiter, so that no newcomer overtakes the lines.</summary>
+    /// <summary>Ends a listing and admits the next waiter directly, so that no new arrival jumps the queues.</summary>
     public void Leave()
     {
         lock (_gate)
@@ -57,7 +58,10 @@ internal sealed class ListingSlots(TimeProvider clock)
         }
     }
 
-    /// <summary>Refuses the last waiter of the longest line, unless this flow's would then be longer.</summary>
+    /// <summary>
+    /// Makes room for a waiter by refusing the last one in the longest queue, unless this flow's queue would then be
+    /// longer than that one.
+    /// </summary>
     private bool TryMakeRoomFor(Flow flow)
     {
         var longest = _lines.Values.MaxBy(line => line.Count)!;

@@ -14,7 +14,7 @@ internal sealed class RequestSlots(LimitOptions limits)
 
     private int Reserve => limits.MaxRequests / 4;
 
-    /// <summary>A client with fewer requests in progress may use the reserve.</summary>
+    /// <summary>The number of requests in progress below which a client may use the reserve.</summary>
     private int Few => limits.MaxRequests / 16;
 
     public bool TryTake(ClientId client)
@@ -28,7 +28,7 @@ internal sealed class RequestSlots(LimitOptions limits)
         }
     }
 
-    /// <summary>Takes a slot for a request that can no longer be refused.</summary>
+    /// <summary>Counts a request that can no longer be refused, even beyond the limit.</summary>
     public void Take(ClientId client)
     {
         lock (_gate) Add(client, 1);

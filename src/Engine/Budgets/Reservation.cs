@@ -1,13 +1,20 @@
 namespace OrleansKv.Engine;
 
-/// <summary>The slot of a request, its share of the work in progress, and the bytes it holds.</summary>
+/// <summary>
+/// The resources that one admitted request holds until it ends: its count toward the request limit, write capacity, and
+/// memory.
+/// </summary>
 /// <remarks>
-/// Work may outlive a request whose client has hung up. It gets nothing more, because nothing would return it.
+/// Work may outlive a request whose client has disconnected. It can reserve nothing after disposal, because nothing
+/// would release it.
 /// </remarks>
-/// <param name="place">Null for a read.</param>
+/// <param name="place">The reserved write capacity; null for a read.</param>
 public sealed class Reservation(Admission admission, ClientId client, WorkLimit.Place? place) : IDisposable
 {
-    /// <summary>A body and the value made of it, or a value and the answer made of it.</summary>
+    /// <summary>
+    /// How many times each byte is charged, since it is in memory twice: as request body and value, or as value and
+    /// response.
+    /// </summary>
     public const int Copies = 2;
 
     private readonly Lock _gate = new();
@@ -16,15 +23,17 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     private bool _hasRequestSlot = true;
     private bool _hasListingSlot;
 
-    /// <summary>The request's wait for the slot of a listing; null until it lists.</summary>
+    /// <summary>The request's wait for permission to list; null until it first lists.</summary>
     private Task<bool>? _listing;
 
     public WorkLimit.Place? Place => place;
 
-    /// <summary>Whether others may soon be refused because of what the request holds.</summary>
+    /// <summary>
+    /// Whether a budget that this request draws on is more than half used, so that others may soon be refused.
+    /// </summary>
     public bool IsScarce => admission.IsScarce(_hasListingSlot);
 
-    /// <summary>May be called more than once.</summary>
+    /// <summary>Releases everything that the request holds. May be called more than once.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -38,7 +47,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         if (_hasRequestSlot) admission.EndRequest(client);
     }
 
-    /// <summary>Reserves bytes that cannot be refused.</summary>
+    /// <summary>Reserves memory even beyond the limit, for a response that can no longer be refused.</summary>
     public void Take(long bytes)
     {
         lock (_gate)
@@ -63,14 +72,17 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         }
     }
 
-    /// <summary>Waits for the slot of a listing. A request that lists counts as one listing until it ends.</summary>
+    /// <summary>Waits until the request may list keys. It then counts as one listing until it ends.</summary>
     /// <param name="keys">The size of the page.</param>
     internal Task<bool> TryListAsync(int keys, CancellationToken cancellation)
     {
         lock (_gate) return _hasEnded ? Task.FromResult(false) : _listing ??= WaitInLineAsync(keys, cancellation);
     }
 
-    /// <summary>Gives up the request's slot while it waits, or a burst of listings would shut out all gets.</summary>
+    /// <summary>
+    /// Waits in the listing queue. Meanwhile the request does not count toward the request limit, or a burst of
+    /// listings would shut out all gets.
+    /// </summary>
     /// <remarks>Called with the lock held.</remarks>
     private async Task<bool> WaitInLineAsync(int keys, CancellationToken cancellation)
     {

@@ -1,49 +1,63 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Bounds the changes in progress to as many as the node completes in the target time. So under overload it still
-/// acknowledges nearly as much as it can, and refuses the rest immediately. The refusals go to the flows that hold
-/// more than an equal share.
+/// An adaptive concurrency limit for writes: admits as many as the node completes in the target time. Under overload,
+/// the node keeps nearly its full throughput and refuses the rest immediately. The refusals go to the clients
+/// (<see cref="Flow"/>) that use more than an equal share.
 /// </summary>
 /// <remarks>
 /// If changes take longer than the target, they wait in queues, and admitting more makes all of them slower, up to the
-/// deadline at which none succeeds. So the limit is multiplied by target / time, by a half at least. If they are faster
-/// and the limit was reached, it grows by a quarter. Each step uses only changes that started after the last one: the
-/// others still show the previous limit. Work is counted in bytes: a change of 1 MiB takes as long as a hundred small
-/// ones.
+/// deadline at which none succeeds. So the limit is multiplied by target / time, but at most halved. If they are faster
+/// and the limit was reached, it grows by up to a quarter. Each step uses only changes that started after the last one:
+/// the others still show the previous limit. Work is counted in bytes: a change of 1 MiB takes as long as a hundred
+/// small ones.
 /// </remarks>
 public sealed class WorkLimit(TimeProvider clock)
 {
-    /// <summary>What a change costs besides its bytes: a small one takes as long as 8 KiB more.</summary>
+    /// <summary>
+    /// The fixed cost of a change, in bytes, added to its size. Its overhead takes as long as writing 8 KiB.
+    /// </summary>
     public const long OfChange = 8 * 1024;
 
-    /// <summary>A fifth of the time after which a change ends without a result, so that bursts are not lost.</summary>
+    /// <summary>
+    /// The target latency of a change. It is a fifth of the timeout, so that a burst does not make changes time out.
+    /// </summary>
     internal static readonly TimeSpan Target = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Some 60 small changes. One request is always admitted, whatever its size: it shows whether the node is faster
-    /// again.
+    /// The lowest that the limit can fall: about 60 small changes. One request is always admitted, whatever its size:
+    /// it shows whether the node is faster again.
     /// </summary>
     internal const long MinBytes = 512 * 1024;
 
-    /// <summary>Before anything is measured: what a slow disk stores before the deadline.</summary>
+    /// <summary>
+    /// The limit before anything is measured: as much as a slow disk can store before changes time out.
+    /// </summary>
     internal const long InitialBytes = 8 * 1024 * 1024;
 
-    /// <summary>How far the changes of one size may exceed the limit, for flows that are below their share.</summary>
+    /// <summary>
+    /// The multiple of the limit that the changes of one size class may reach, when clients below their fair share are
+    /// admitted beyond the limit.
+    /// </summary>
     private const double Overdraft = 1.5;
 
     private const double Growth = 1.25;
     private const double Reduction = 0.5;
 
-    /// <summary>Between two steps: enough changes for an average.</summary>
+    /// <summary>
+    /// The minimum time between two adjustments of the limit, long enough for a meaningful average latency.
+    /// </summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A body that takes longer to arrive gives its place back, and needs one again at its end.</summary>
+    /// <summary>
+    /// How long capacity stays reserved for a body that is still arriving. A slower request must be admitted again once
+    /// its body is complete.
+    /// </summary>
     private static readonly TimeSpan BodyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
 
-    /// <summary>The places of bodies that have not arrived completely, oldest first.</summary>
+    /// <summary>The reservations of requests whose bodies have not arrived completely, oldest first.</summary>
     private readonly Queue<Place> _arriving = new();
     private readonly Holdings<Flow> _flows = new();
     private readonly Holdings<RequestSize> _sizes = new();
@@ -70,8 +84,8 @@ public sealed class WorkLimit(TimeProvider clock)
         }
     }
 
-    /// <summary>Takes a place, usually before the body is read.</summary>
-    /// <returns>Null if there is no room; otherwise it must be disposed.</returns>
+    /// <summary>Reserves capacity for a change, usually before its body is read.</summary>
+    /// <returns>The reservation, which must be disposed; null if the limit is reached.</returns>
     public Place? TryEnter(long bodyBytes, bool hasArrived = false, ClientId client = default)
     {
         var place = new Place(this, client, OfChange + bodyBytes, clock.GetTimestamp());
@@ -84,8 +98,10 @@ public sealed class WorkLimit(TimeProvider clock)
         }
     }
 
-    /// <summary>Reports how long a change took from its submission to its result, whatever that was.</summary>
-    /// <param name="started">On the clock's timestamps.</param>
+    /// <summary>
+    /// Records a change's latency from submission to result, whatever the result was, and adjusts the limit.
+    /// </summary>
+    /// <param name="started">The clock's timestamp at submission.</param>
     public void Measured(long started, long valueBytes)
     {
         var now = clock.GetTimestamp();
@@ -116,8 +132,8 @@ public sealed class WorkLimit(TimeProvider clock)
     }
 
     /// <summary>
-    /// Whether a flow may exceed the limit, because others hold its share. They pay that back: they are refused until
-    /// the total is below the limit again.
+    /// Whether a flow may exceed the limit because it has less than its fair share. The flows that have more are
+    /// refused until the total is below the limit again.
     /// </summary>
     private bool IsOwedRoom(Flow flow) =>
         _flows.Of(flow) < _limit / _flows.Holders && _sizes.Of(flow.Size) < Overdraft * _limit;
@@ -145,7 +161,9 @@ public sealed class WorkLimit(TimeProvider clock)
         }
     }
 
-    /// <summary>The place of one request; its fields are guarded by the lock.</summary>
+    /// <summary>
+    /// The write capacity reserved for one request. Its fields are guarded by the lock of the <see cref="WorkLimit"/>.
+    /// </summary>
     public sealed class Place(WorkLimit limit, ClientId client, long bytes, long since) : IDisposable
     {
         private bool _isDisposed;
@@ -160,7 +178,7 @@ public sealed class WorkLimit(TimeProvider clock)
 
         internal bool HasArrived { get; private set; }
 
-        /// <summary>Called when the body has arrived: its length is known now.</summary>
+        /// <summary>Confirms the reservation once the body has arrived and its actual length is known.</summary>
         /// <returns>False if there is no room for it, because it was slow or longer than it said.</returns>
         public bool TryStart(long bodyBytes)
         {
@@ -176,7 +194,7 @@ public sealed class WorkLimit(TimeProvider clock)
             }
         }
 
-        /// <summary>May be called more than once.</summary>
+        /// <summary>Releases the capacity. May be called more than once.</summary>
         public void Dispose()
         {
             lock (limit._gate)

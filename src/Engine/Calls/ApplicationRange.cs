@@ -7,7 +7,10 @@ namespace OrleansKv.Engine;
 /// </summary>
 internal readonly struct ApplicationRange(string name)
 {
-    /// <summary>Longer than any key of an application, and with its prefix still short enough for a peer.</summary>
+    /// <summary>
+    /// The length to which a prefix or range bound is truncated. It exceeds any key of an application, but still fits
+    /// in a peer message once the application's prefix is added.
+    /// </summary>
     private const int BoundBytes = Applications.KeyBytes + 8;
 
     private readonly string _prefix = Applications.PrefixOf(name);
@@ -40,8 +43,8 @@ internal readonly struct ApplicationRange(string name)
     };
 
     /// <summary>
-    /// A prefix or a bound in the stored keys. The end of a long one is cut off: it is beyond the end of every key, so
-    /// it decides no comparison.
+    /// Puts the application's prefix in front of a query prefix or range bound. A bound that is longer than any key is
+    /// truncated, which changes no comparison.
     /// </summary>
     private string Bound(string text)
     {

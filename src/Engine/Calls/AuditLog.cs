@@ -4,8 +4,8 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// Logs who requests a change that only an admin may make, before it is made. Every such operation of the engine
-/// records itself, so a door has nothing to remember. A door that knows more, such as the client's address, records
-/// the request first; either way a request gets one line.
+/// records itself, so no client interface can forget to. An interface that knows more, such as the client's address,
+/// records the request first; either way a request gets one line.
 /// </summary>
 public sealed class AuditLog(ILogger log, TimeProvider time)
 {
@@ -17,8 +17,10 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
 
     /// <summary>Logs the request, unless it is logged already or will be refused for lack of the role.</summary>
     /// <param name="write">Writes the line, given the holder of the grant.</param>
-    /// <param name="comesInRuns">One action sends thousands of these requests, so one a minute is logged.</param>
-    /// <returns>The caller for the rest of this request, and for no other.</returns>
+    /// <param name="comesInRuns">
+    /// True if one action sends thousands of such requests; only one a minute is then logged.
+    /// </param>
+    /// <returns>The caller, marked if the request is logged. Use it for the rest of this request only.</returns>
     public Caller Record(Caller caller, Action<ILogger, string> write, bool comesInRuns = false)
     {
         if (caller.IsAudited || caller.Lacks(Role.Admin) is not null) return caller;
@@ -29,7 +31,10 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     internal void Record(Caller caller, string action, bool comesInRuns = false) =>
         Record(caller, (to, holder) => Log.Requested(to, holder, action), comesInRuns);
 
-    /// <summary>It needs no admin, but can delete as much as a clear. Keys may contain line breaks.</summary>
+    /// <summary>
+    /// Logs a range delete, which needs no admin but can remove as much as a clear. Keys are escaped, because they may
+    /// contain line breaks.
+    /// </summary>
     internal void RecordDelete(Caller caller, KeyRange range)
     {
         var action = "a delete with" + Part("prefix", range.Prefix) + Part("from", range.From) + Part("to", range.To)
@@ -39,7 +44,7 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
         static string Part(string name, string? key) => key is null or "" ? "" : $" {name}={Uri.EscapeDataString(key)}";
     }
 
-    /// <summary>Names a key or a prefix of the caller for a line of the log.</summary>
+    /// <summary>Formats a key or prefix, and the caller's application, for a log line.</summary>
     internal static string Describe(Caller caller, string name, string keys) =>
         $" {name}={Uri.EscapeDataString(keys)}" + (caller.Application is { } owner ? $" application={owner}" : "");
 

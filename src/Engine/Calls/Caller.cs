@@ -2,36 +2,44 @@ using System.Net;
 
 namespace OrleansKv.Engine;
 
-/// <summary>Who calls the engine, through which door, for whose keys, and until when.</summary>
+/// <summary>
+/// The context of an engine call: the client's permissions, the rules of the interface it uses, its application, and
+/// its deadline.
+/// </summary>
 public sealed record Caller(Grant Grant, DoorRules Rules)
 {
-    /// <summary>The application whose keys it names, without their prefix; null: the ordinary keys.</summary>
+    /// <summary>
+    /// The application whose keys the call names, without their stored prefix; null for the ordinary keys.
+    /// </summary>
     public string? Application { get; init; }
 
-    /// <summary>Where the call comes from; null if its door does not know.</summary>
+    /// <summary>The client's IP address; null if unknown.</summary>
     public IPAddress? Address { get; init; }
 
-    /// <summary>The client whose share of the budgets the call uses.</summary>
+    /// <summary>The identity under which the call is counted when capacity is divided among clients.</summary>
     public ClientId Client => new(Address, Grant.Holder);
 
-    /// <summary>What the request holds of the node's budgets, if its door has admitted it as a whole.</summary>
+    /// <summary>
+    /// The resources reserved for the request; null unless its interface has admitted the request as a whole.
+    /// </summary>
     public Reservation? Reservation { get; init; }
 
     /// <summary>
-    /// By the clock of this node: no change is proposed after it. The operation timeout applies if it ends sooner, or
-    /// if this is none.
+    /// The time, by this node's clock, after which no change is proposed. The operation timeout applies instead if it
+    /// ends sooner, or if no deadline is set.
     /// </summary>
     public UnixTime Deadline { get; init; }
 
-    /// <summary>The <see cref="AuditLog"/> has recorded its request.</summary>
+    /// <summary>Whether the <see cref="AuditLog"/> has already recorded this request.</summary>
     internal bool IsAudited { get; init; }
 
-    /// <param name="keys">A key, or the prefix of all keys that the call concerns; null: none.</param>
-    /// <returns>Null if the grant allows it.</returns>
+    /// <summary>Checks that the caller has a role for the given keys.</summary>
+    /// <param name="keys">A key, or the prefix of all keys that the call concerns; null to check only the role.</param>
+    /// <returns>The refusal; null if the caller has the permission.</returns>
     public Refusal? Lacks(Role role, string? keys = null) =>
         new Need(role, keys, Application) is var need && Grant.Allows(need) ? null : new Refusal.Forbidden(need, Grant);
 
-    /// <summary>Reserves memory for a part of its answer.</summary>
+    /// <summary>Reserves memory for a part of the response; returns false if the budget is exhausted.</summary>
     internal bool TryTake(long bytes) => Reservation?.TryTake(bytes) ?? true;
 
     /// <inheritdoc cref="Reservation.TryListAsync"/>

@@ -1,25 +1,33 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Where doors differ because each behavior was released. Every member is the argument of one rule of the engine, and
-/// a row in docs/changes.md. The default is that of the doors inside Orleans: the grains and the embedded client.
+/// The ways in which the engine's behavior differs between client interfaces ("doors"), kept for compatibility with
+/// earlier releases. Each property has a row in docs/changes.md. The defaults are those of the grains and the embedded
+/// client.
 /// </summary>
 public sealed record DoorRules
 {
     public static readonly DoorRules Default = new();
 
-    /// <summary>The node's limits on keys and values apply, and not only those of the format.</summary>
+    /// <summary>
+    /// Whether the node's configured key and value size limits apply, in addition to those of the storage format.
+    /// </summary>
     public bool HasNodeLimits { get; init; }
 
-    /// <summary>Each change and listing takes its own room in the budgets, and waits for it for a while.</summary>
+    /// <summary>
+    /// Whether each change and listing is admitted separately, and waits briefly if the node is at capacity.
+    /// </summary>
     public bool WaitsForRoom { get; init; }
 
     /// <summary>
-    /// A key that is overdue and has not been deleted yet is absent also to a delete, and to a write on the condition
-    /// that the key exists. It costs them a read.
+    /// Whether an expired key that has not been deleted yet also counts as absent for a delete, and for a write that
+    /// requires the key to exist. This costs them an extra read.
     /// </summary>
     public bool HidesOverdue { get; init; }
 
-    /// <summary>Strings are only bytes: one can append to JSON, and the result gets the type of its content.</summary>
+    /// <summary>
+    /// Whether strings are treated as plain bytes, as in Redis. Appending to JSON is then allowed, and the result's
+    /// media type is inferred from its content.
+    /// </summary>
     public bool IgnoresMediaTypes { get; init; }
 }

@@ -4,11 +4,14 @@ namespace OrleansKv.Engine;
 
 /// <summary>What a client sends so that its retries of a change are applied once (rule R60).</summary>
 /// <param name="Text">Its idempotency key, which <see cref="IdempotencyKeys.IsValid"/> accepts.</param>
-/// <param name="Age">How long ago the first attempt was sent; zero: not said.</param>
-/// <param name="Received">When a node received the first attempt; none: not said.</param>
+/// <param name="Age">How long ago the first attempt was sent; zero if the client did not say.</param>
+/// <param name="Received">When a node received the first attempt; none if the client did not say.</param>
 public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
 {
-    /// <summary>The change with the id that every attempt has, at every node.</summary>
+    /// <summary>
+    /// Returns the change with its retry data and an operation id derived from the idempotency key, so that every
+    /// attempt has the same id at every node.
+    /// </summary>
     public Change Identify(Key key, Change change) => change with
     {
         Id = IdempotencyKeys.ToOperationId(key, Text),
@@ -17,8 +20,11 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
         FirstSentAfter = Age == TimeSpan.Zero ? UnixTime.None : Received,
     };
 
-    /// <summary>The <see cref="TransactionPlan.Identity"/> that every attempt has. No change has its id.</summary>
-    /// <param name="fingerprint">A hash of everything that a retry must keep.</param>
+    /// <summary>
+    /// Returns the <see cref="TransactionPlan.Identity"/> that all attempts at a transaction share. Its id never
+    /// collides with that of a single-key change.
+    /// </summary>
+    /// <param name="fingerprint">A hash of the parts of the request that must be the same in a retry.</param>
     public Change IdentifyTransaction(uint fingerprint) =>
         Identify(OfTransactions, new(default, null, default)) with { Fingerprint = Math.Max(fingerprint, 1) };
 

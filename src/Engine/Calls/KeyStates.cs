@@ -3,19 +3,24 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The keys of a transaction while it is decided: as it found them, and what its changes make of them.
+/// The working state of a transaction's keys: as they were read, and with its changes applied so far.
 /// </summary>
-/// <param name="now">From when a time to live counts.</param>
+/// <param name="now">The time from which a time to live is counted.</param>
 internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
 {
     private readonly KeyState[] _current = [.. found];
 
-    /// <summary>The indexes of the keys whose values were taken; null: none.</summary>
+    /// <summary>
+    /// The indexes of the keys whose values were consumed, as by a getdel, and must not stay in their histories; null
+    /// if there are none.
+    /// </summary>
     private HashSet<int>? _taken;
 
     public KeyState this[int index] => _current[index];
 
-    /// <summary>However often a key was changed, it takes one revision.</summary>
+    /// <summary>
+    /// The writes to commit: one for each changed key, which gets one revision however often it was changed.
+    /// </summary>
     public List<KeyUpdate> Updates =>
     [
         .. _current.Index().Where(key => !ReferenceEquals(key.Item, found[key.Index]))
@@ -25,12 +30,13 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
             }),
     ];
 
-    /// <summary>By the rules that a proposer has for the change.</summary>
+    /// <summary>Applies a change to the working state, by the same rules as outside a transaction.</summary>
     public WriteResult Apply(int index, Change change)
     {
         var before = _current[index];
         var entry = new Entry(0, before.Revision, before.Value, before.Expiry.Milliseconds, 0, []);
-        // The transaction is then refused, so the revision of its own earlier change will never exist.
+        // Report the revision that was read. The transaction is refused, so the revision of its own earlier change will
+        // never exist.
         if (!change.Condition.Holds(entry))
             return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);

@@ -1,10 +1,10 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Why the engine did not carry out a call; nothing was changed. Each door prints these in one place. How a change
-/// ended that did reach the store is a <see cref="WriteResult"/>.
+/// The reason why the engine did not carry out a call; nothing was changed. Each client interface maps refusals to its
+/// own errors in one place. A change that did reach the store ends with a <see cref="WriteResult"/> instead.
 /// </summary>
-/// <param name="Message">For people, in words that fit every door.</param>
+/// <param name="Message">A human-readable explanation that suits every client interface.</param>
 public abstract record Refusal(string Message)
 {
     public sealed record WrongToken()
@@ -44,7 +44,7 @@ public abstract record Refusal(string Message)
     /// <summary>The key holds a value of another <see cref="ValueKind"/>.</summary>
     public sealed record WrongKind() : Refusal("The key holds another kind of value.");
 
-    /// <summary>A mistake that no door treats in a way of its own.</summary>
+    /// <summary>An invalid request for which no client interface needs a more specific error.</summary>
     public sealed record Invalid(string Message) : Refusal(Message);
 
     public sealed record TooManyKeys(int Keys) : Refusal(
@@ -59,7 +59,7 @@ public abstract record Refusal(string Message)
 
     public sealed record NotBegun() : Refusal("The batch took too long; send this operation again.");
 
-    /// <summary>No backup of one instant can begin, or its snapshots are lost.</summary>
+    /// <summary>A point-in-time backup cannot begin, or the snapshots that it was reading are lost.</summary>
     public sealed record NoSnapshot(string Message) : Refusal(Message);
 
     /// <summary>No majority answered a read that the call needs.</summary>

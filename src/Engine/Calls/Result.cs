@@ -5,7 +5,7 @@ public readonly struct Result<T>
 {
     private Result(T? value, Refusal? refusal) => (Value, Refusal) = (value!, refusal);
 
-    /// <summary>Valid only if there is no refusal.</summary>
+    /// <summary>The result of the call. Valid only if there is no refusal.</summary>
     public T Value { get; }
 
     public Refusal? Refusal { get; }
@@ -14,7 +14,10 @@ public readonly struct Result<T>
 
     public static implicit operator Result<T>(Refusal refusal) => new(default, refusal);
 
-    /// <summary>For the doors that are calls in .NET, where every refusal is a mistake of the program.</summary>
+    /// <summary>
+    /// Returns the value, or throws if the call was refused. For the .NET interfaces, where a refusal means a
+    /// programming error.
+    /// </summary>
     /// <exception cref="ArgumentException">The call was refused.</exception>
     public T OrThrow(string? paramName = null) =>
         Refusal is null ? Value : throw new ArgumentException(Refusal.Message, paramName);

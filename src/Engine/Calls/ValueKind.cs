@@ -1,6 +1,6 @@
 namespace OrleansKv.Engine;
 
-/// <summary>What a key holds, by its media type.</summary>
+/// <summary>The Redis data type of a key's value, as determined by its media type.</summary>
 public enum ValueKind
 {
     None,

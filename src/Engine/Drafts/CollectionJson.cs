@@ -8,7 +8,8 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// How hashes, lists, sets and sorted sets are stored: a JSON object or array of strings, under a media type of its
-/// own. Text stands for itself; anything else is "base64:" and its bytes. The format is a promise: docs/redis.md.
+/// own. Text is stored as it is, and anything else as "base64:" followed by the encoded bytes. The format is public and
+/// must stay stable: see docs/redis.md.
 /// </summary>
 public static class CollectionJson
 {
@@ -36,7 +37,10 @@ public static class CollectionJson
         _ => ValueKind.String,
     };
 
-    /// <summary>Equal bytes have equal spellings, and different bytes different ones.</summary>
+    /// <summary>
+    /// Encodes bytes as a string for a stored collection: as text if possible, and otherwise as base64. The encoding is
+    /// one-to-one, so the strings can be compared for equality instead of the bytes.
+    /// </summary>
     public static string Spell(byte[] bytes) =>
         Utf8.IsValid(bytes) && !bytes.AsSpan().ContainsAny(Controls) && !bytes.AsSpan().StartsWith("base64:"u8)
             ? Encoding.UTF8.GetString(bytes)
@@ -67,7 +71,8 @@ public static class CollectionJson
         return members;
     }
 
-    /// <param name="collection">One of those of <see cref="KeyDraft"/>.</param>
+    /// <summary>Serializes a collection, and returns its JSON and media type.</summary>
+    /// <param name="collection">A hash, list, set or sorted set, as <see cref="KeyDraft"/> exposes it.</param>
     public static (ReadOnlyMemory<byte> Bytes, string Type) Write(object collection) => collection switch
     {
         OrderedDictionary<string, string> hash => (WriteObject(hash.Select(one => (one.Key, one.Value))), HashType),
@@ -98,7 +103,10 @@ public static class CollectionJson
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Any door can store anything under these media types.</summary>
+    /// <summary>
+    /// Parses and validates the strings of a collection. Clients can store arbitrary bytes under these media types, so
+    /// the JSON may be malformed.
+    /// </summary>
     private static List<string> Read(Value value, JsonTokenType start)
     {
         try

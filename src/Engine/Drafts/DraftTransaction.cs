@@ -4,20 +4,22 @@ namespace OrleansKv.Engine;
 public static class DraftTransaction
 {
     /// <summary>
-    /// The drafts may grow beyond what a transaction writes, and shrink again. But a few short commands can fill a
-    /// value, so a thousand keys could take a gigabyte.
+    /// The memory limit for the working copies of one transaction's keys. It exceeds the write limit, because values
+    /// may grow and shrink again. Without it, a few short commands on each of a thousand keys could take a gigabyte.
     /// </summary>
     private const long MaxDraftBytes = 8L * Limits.TransactionBytes;
 
-    /// <param name="keys">Distinct.</param>
-    /// <param name="mayWrite">The indexes of those whose drafts may be altered. None: nothing is locked.</param>
+    /// <summary>Edits working copies of several keys, and stores them in one transaction.</summary>
+    /// <param name="keys">The keys, without duplicates.</param>
+    /// <param name="mayWrite">The indexes of the keys that may be modified. If empty, nothing is locked.</param>
     /// <param name="apply">
-    /// Gets a draft and the version of each key, and returns whether the drafts are to be stored. It may be called
-    /// several times, each time with newer drafts. Others wait for it: after a second they abort it.
+    /// Receives the working copy and version of each key, and returns whether to store the copies. It may be called
+    /// again with newer copies. It must be quick: operations that wait for the keys abort the transaction after a
+    /// second.
     /// </param>
     /// <returns>
-    /// Committed if what its last call saw and did is true, also if there was nothing to store. TooLong if it reads or
-    /// writes too much.
+    /// Committed if the reads and edits of the last callback took effect atomically, even if there was nothing to
+    /// store. TooLong if the transaction reads or writes too much.
     /// </returns>
     public static async ValueTask<Result<WriteResult>> EditTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, IReadOnlySet<int> mayWrite,

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The decimal digits of a number by Florian Loitsch's algorithm Grisu2, as Redis prints them. They always give the
-/// number back, but for about one number in a thousand they are not the shortest, which .NET would print.
+/// The decimal digits of a number by Florian Loitsch's algorithm Grisu2, as Redis prints them. They always parse back
+/// to the same number, but for about one number in a thousand they are not the shortest, which .NET would print.
 /// </summary>
 internal static class Grisu
 {
@@ -16,7 +16,8 @@ internal static class Grisu
     private static readonly (ulong Bits, int Exponent)[] Powers =
         [.. Enumerable.Range(0, 87).Select(i => PowerOfTen(LowestPower + (i * PowerStep)))];
 
-    /// <param name="number">Positive and finite.</param>
+    /// <summary>Converts a number to decimal digits and an exponent.</summary>
+    /// <param name="number">A positive, finite number.</param>
     /// <returns>The number is Digits times ten to the Power.</returns>
     public static (ulong Digits, int Power) Of(double number)
     {
@@ -37,7 +38,10 @@ internal static class Grisu
         ulong Scaled(ulong value) => Math.BigMul(value, Powers[index].Bits, out var low) + (low >> 63);
     }
 
-    /// <summary>Cuts off the upper end of the interval at the first decimal place that leaves it inside.</summary>
+    /// <summary>
+    /// Finds the fewest digits within the rounding interval, by truncating its upper end at the first decimal place
+    /// where the result stays inside.
+    /// </summary>
     /// <param name="toExact">The distance from the upper end down to the number itself.</param>
     private static (ulong Digits, int Power) Shortest(UInt128 highest, UInt128 width, UInt128 toExact, int fractionBits)
     {

@@ -4,14 +4,14 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Engine;
 
 /// <summary>When a key expires; the default is never.</summary>
-/// <param name="At">Unix milliseconds.</param>
+/// <param name="At">The expiry time, in Unix milliseconds.</param>
 /// <param name="Ttl">
-/// Milliseconds, if the client gave a duration. The store then counts it by the clocks of a majority (rule R47), and
-/// <paramref name="At"/> is an estimate.
+/// The time to live in milliseconds, if the client gave a duration. The store then counts it by the clocks of a
+/// majority (rule R47), and <paramref name="At"/> is an estimate.
 /// </param>
 public readonly record struct KeyExpiry(long At, long Ttl = 0)
 {
-    /// <summary>The time has come already: the key is deleted.</summary>
+    /// <summary>An expiry that has already passed. Setting it deletes the key.</summary>
     public static readonly KeyExpiry Past = new(-1);
 
     public bool IsNever => At == 0;
@@ -20,30 +20,30 @@ public readonly record struct KeyExpiry(long At, long Ttl = 0)
         change with { Expiry = new(Ttl == 0 ? At : 0), TimeToLive = TimeSpan.FromMilliseconds(Ttl) };
 }
 
-/// <summary>Ends an edit of a draft before it has altered it.</summary>
+/// <summary>Thrown to refuse an edit of a <see cref="KeyDraft"/>, before the edit has modified anything.</summary>
 public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
 {
     public Refusal Refusal => refusal;
 }
 
 /// <summary>
-/// A key as it was read, and what edits have made of it since. An edit that fails must do so before it alters the
-/// draft, because the next edit continues with it.
+/// An in-memory working copy of a key: the value that was read, with the edits made since. An edit that fails must do
+/// so before it modifies the copy, because the next edit continues with the same copy.
 /// </summary>
-/// <remarks>Members throw a <see cref="DraftException"/> for another kind of value, and for one too long.</remarks>
+/// <remarks>Members throw a <see cref="DraftException"/> if the value has the wrong type or is too long.</remarks>
 public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
 {
-    /// <summary>What a collection takes for a member, whose text it may share with others.</summary>
+    /// <summary>The estimated memory for one collection member, excluding its text, which copies may share.</summary>
     private const int MemberBytes = 16;
 
     private Value? _value = found?.Value;
 
-    /// <summary>Parsed from the value when it is needed; once it is altered, there is no value.</summary>
+    /// <summary>The collection, parsed from the value on demand. Once it is modified, <c>_value</c> is null.</summary>
     private object? _collection;
     private bool _isRewritten;
     private HistoryCut _dropsHistory;
 
-    /// <summary>About the most memory that edits have made it take.</summary>
+    /// <summary>An estimate of the most memory that the edited value has taken so far.</summary>
     private long _peakBytes;
 
     public ValueKind Kind { get; private set; } = CollectionJson.KindOf(found?.Value);
@@ -52,10 +52,13 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     public KeyExpiry Expiry { get; private set; } = new(found?.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
 
-    /// <summary>Null if there is no such key.</summary>
+    /// <summary>The key's string value; null if the key does not exist.</summary>
     public Value? String => Is(ValueKind.String) ? _value : null;
 
-    /// <summary>As <see cref="CollectionJson"/> spells them. Call <see cref="Altered"/> after a change.</summary>
+    /// <summary>
+    /// The fields and values of the key's hash, encoded by <see cref="CollectionJson"/>. Call <see cref="Altered"/>
+    /// after a change.
+    /// </summary>
     public OrderedDictionary<string, string> Hash => Collection(ValueKind.Hash, CollectionJson.ReadHash);
 
     /// <inheritdoc cref="Hash"/>
@@ -71,20 +74,26 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public (ReadOnlyMemory<byte> Bytes, string Type) Encoded =>
         _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
 
-    /// <summary>How often it was altered.</summary>
+    /// <summary>The number of modifications so far.</summary>
     internal int Edits { get; private set; }
 
-    /// <summary>Gets the bytes by which an edit is about to enlarge it, and may end all edits by throwing.</summary>
+    /// <summary>
+    /// Called with the number of bytes by which an edit is about to raise the peak memory use. It may throw to abort
+    /// all edits.
+    /// </summary>
     internal Action<long>? Grows { get; init; }
 
-    /// <summary>Text if the bytes are UTF-8, so that the doors with media types show it as such.</summary>
+    /// <summary>
+    /// Wraps bytes as a value: plain text if they are valid UTF-8, so that HTTP and .NET clients see text, and
+    /// otherwise binary.
+    /// </summary>
     public static Value StringOf(ReadOnlyMemory<byte> bytes) =>
         new(bytes, Utf8.IsValid(bytes.Span) ? Value.PlainText : Value.Binary);
 
-    /// <summary>Whether it is a string of these bytes.</summary>
+    /// <summary>Whether the key holds a string with exactly these bytes.</summary>
     public bool Has(byte[] bytes) => String?.Bytes.Span.SequenceEqual(bytes) == true;
 
-    /// <summary>Makes it a string, and keeps the expiry.</summary>
+    /// <summary>Replaces the value with a string, and keeps the expiry.</summary>
     public void Set(Value value)
     {
         if (engine.RefusalOfLength(caller, value.Bytes.Length) is { } refusal) throw new DraftException(refusal);
@@ -98,13 +107,14 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Expiry = default;
     }
 
-    /// <summary>Deletes it as a getdel does, which leaves no value in the history of the key.</summary>
+    /// <summary>Deletes the key as a getdel does, which leaves no value in the history of the key.</summary>
     public void Take()
     {
         Delete();
         _dropsHistory = HistoryCut.Taken;
     }
 
+    /// <summary>Adds to the key's integer value.</summary>
     /// <returns>What the same change would return from the store, without a revision.</returns>
     public WriteResult Increment(long by) =>
         Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
@@ -119,14 +129,14 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;
     }
 
-    /// <summary>Notes a change of the collection. An empty one does not exist.</summary>
+    /// <summary>Records that the collection was modified. If it is now empty, the key is deleted.</summary>
     public void Altered(ValueKind kind)
     {
         if (MembersOf(kind) > 0) Replace(kind, null, _collection, MembersOf(kind));
         else Delete();
     }
 
-    /// <summary>Takes the value and the expiry of another key.</summary>
+    /// <summary>Copies the value and the expiry of another key.</summary>
     public void CopyFrom(KeyDraft other)
     {
         var members = other is { Exists: true, _value: null } ? other.MembersOf(other.Kind) : 0;
@@ -134,7 +144,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Expiry = other.Expiry;
     }
 
-    /// <returns>Undoes all later edits. It may be called once.</returns>
+    /// <summary>Saves the current state.</summary>
+    /// <returns>An action that undoes all later edits. It may be called only once.</returns>
     public Action Checkpoint()
     {
         var saved = (Kind, _value, CopyOfCollection(), _isRewritten, _dropsHistory, Edits, Expiry);
@@ -147,7 +158,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         else if (!(expiry.IsNever && Expiry.IsNever)) (Expiry, Edits) = (expiry, Edits + 1);
     }
 
-    /// <returns>The compare-and-set that stores the draft; null if there is nothing to store.</returns>
+    /// <returns>The compare-and-set that stores the edits; null if there is nothing to store.</returns>
     internal Result<Change?> ToChange()
     {
         if (Edits == 0) return (Change?)null;
@@ -164,7 +175,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         };
     }
 
-    /// <summary>Applies a change to the draft, by the rule that a proposer has for it.</summary>
+    /// <summary>Applies a change to this working copy, by the same rules as the store would.</summary>
     private WriteResult Compute(Change change, Value? current, Func<Value, Value> stored)
     {
         var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });
@@ -173,6 +184,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         return new WriteResult.Committed(0, current is null, update.Number);
     }
 
+    /// <summary>Checks the type of the value, and throws if the key holds another type.</summary>
     /// <returns>False if there is no such key.</returns>
     private bool Is(ValueKind kind) =>
         Exists && (Kind == kind ? true : throw new DraftException(new Refusal.WrongKind()));
@@ -183,7 +195,9 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         return _collection as T ?? (T)(_collection = exists ? read(_value!) : new T());
     }
 
-    /// <returns>Null if the value has the same.</returns>
+    /// <returns>
+    /// A copy of the modified collection; null if there is none, or if it can be parsed from the value again.
+    /// </returns>
     private object? CopyOfCollection() => (_value is null ? _collection : null) switch
     {
         OrderedDictionary<string, string> hash => new OrderedDictionary<string, string>(hash),

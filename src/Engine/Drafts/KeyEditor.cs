@@ -3,17 +3,23 @@ using System.Collections.Concurrent;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Carries out edits that depend on the current value of one key. Those that wait at this node share one draft, so a
-/// collection is parsed once for all of them. The draft is stored by one compare-and-set; if that loses,
-/// by a transaction, whose lock is fair. Only an attempt that was definitely not applied is retried.
+/// Runs read-modify-write edits of one key. Edits that wait at this node are applied to one working copy, so a
+/// collection is parsed once for all of them. The copy is stored by compare-and-set or, after a conflict, by a
+/// transaction, whose lock is fair. Only an attempt that was definitely not applied is retried.
 /// </summary>
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
 public sealed class KeyEditor(StoreEngine engine)
 {
-    /// <summary>Transactions of one key with a history at a time: a group that commits, and the next.</summary>
+    /// <summary>
+    /// The maximum number of concurrent transactions on a key that keeps a history: enough for the group that is
+    /// committing and for the next.
+    /// </summary>
     private const int SideBySide = 2 * Limits.BatchChanges;
 
-    /// <summary>After this time no further edit is applied to a draft: others may be waiting for its lock.</summary>
+    /// <summary>
+    /// How long one attempt keeps applying further edits. It is short, because others may be waiting for the key's
+    /// lock.
+    /// </summary>
     private static readonly TimeSpan DraftTime = TimeSpan.FromMilliseconds(50);
 
     private static readonly HashSet<int> OnlyKey = [0];
@@ -21,7 +27,7 @@ public sealed class KeyEditor(StoreEngine engine)
     private static readonly WriteResult Unaltered = new WriteResult.Committed(0, false);
 
     private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("Other changes of the key kept coming first.");
+        new WriteResult.NotApplied("Too many concurrent changes of this key.");
 
     private static readonly WriteResult BesideUnknown =
         new WriteResult.NotApplied("The outcome of another command on the key is unknown.");
@@ -29,10 +35,16 @@ public sealed class KeyEditor(StoreEngine engine)
     /// <summary>The waiting edits, by the stored key.</summary>
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);
 
-    /// <param name="apply">May be called several times, each time with a newer draft. It must not throw.</param>
-    /// <param name="mayWrite">False: it only looks at the draft, which takes one read.</param>
-    /// <param name="isSlow">Its transaction must not hold the keys of others.</param>
-    /// <returns>Committed if what its last call saw and did is true, also if there was nothing to store.</returns>
+    /// <summary>Reads a key, applies an edit to a working copy, and stores the result atomically.</summary>
+    /// <param name="apply">The edit. It may be called again with a newer copy, and must not throw.</param>
+    /// <param name="mayWrite">False if the callback only inspects the key, which then costs a single read.</param>
+    /// <param name="isSlow">
+    /// True if the edit may take long. Its transaction is then not grouped with others, whose keys it would keep
+    /// locked.
+    /// </param>
+    /// <returns>
+    /// Committed if the read and edits of the last callback took effect atomically, even if there was nothing to store.
+    /// </returns>
     public ValueTask<Result<WriteResult>> EditAsync(
         Caller caller, Key key, Action<KeyDraft> apply, bool mayWrite = true, bool isSlow = false)
     {
@@ -60,14 +72,19 @@ public sealed class KeyEditor(StoreEngine engine)
             : await engine.ChangeAsync(caller, key, change.Value, CancellationToken.None);
     }
 
-    /// <summary>A key for as long as edits wait for it. They run as the first caller: each may write the key.</summary>
+    /// <summary>
+    /// Runs the queued edits of one key. Each attempt uses the identity of its first caller, which is safe because all
+    /// of them may write the key.
+    /// </summary>
     /// <param name="takeWaiting">Takes the edits that have arrived meanwhile.</param>
     private sealed class BusyKey(StoreEngine engine, Key key, Func<Edit[]> takeWaiting)
     {
         /// <summary>The edits of the attempt in progress.</summary>
         private List<Edit> _attempt = [];
 
-        /// <summary>Other edits run beside these, so a compare-and-set would lose.</summary>
+        /// <summary>
+        /// Whether other edits of the key run concurrently, so that a compare-and-set would fail and is skipped.
+        /// </summary>
         private bool IsContended { get; init; }
 
         public async Task RunAsync(List<Edit> edits)
@@ -89,10 +106,11 @@ public sealed class KeyEditor(StoreEngine engine)
                     if (!hasLost) edits.AddRange(takeWaiting());
                     hasLost = true;
                 }
-                // A full disk takes a delete but no lock, and a transaction has limits of its own.
+                // Fall back to compare-and-set: a full disk accepts a delete but no lock, and a transaction has size
+                // limits of its own.
                 else if (locks && ended.Value is WriteResult.InsufficientStorage or WriteResult.TooLong)
                     mayLock = false;
-                // Only those that do not fit may fail.
+                // Retry the edits one by one, so that only those that exceed the size limit fail.
                 else if (ended.Refusal is Refusal.CollectionTooLong && _attempt.Count > 1) together = 1;
                 else
                     foreach (var edit in _attempt)
@@ -107,8 +125,8 @@ public sealed class KeyEditor(StoreEngine engine)
         }
 
         /// <summary>
-        /// Edits that share a draft make one revision, but a history must have the value of each. So each is a
-        /// transaction, and the node commits them in groups (rule R112).
+        /// Runs each edit as its own transaction. Combined edits would make a single revision, but a history must
+        /// record the value of each. The node still commits the transactions in groups (rule R112).
         /// </summary>
         private Task RunEachAsync(ConcurrentQueue<Edit> edits, int atOnce) =>
             Task.WhenAll(Enumerable.Range(0, atOnce).Select(async _ =>

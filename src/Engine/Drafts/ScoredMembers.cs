@@ -1,6 +1,7 @@
 namespace OrleansKv.Engine;
 
-/// <param name="Name">As <see cref="CollectionJson"/> spells it.</param>
+/// <summary>A member of a sorted set.</summary>
+/// <param name="Name">The member's name, encoded by <see cref="CollectionJson"/>.</param>
 public sealed record ScoredMember(string Name, double Score)
 {
     public byte[] Bytes => field ??= CollectionJson.BytesOf(Name);
@@ -18,12 +19,15 @@ public sealed class ScoredMembers
 
     public int Count => _members.Count;
 
-    /// <summary>By score, then by the bytes of the name. Later changes do not alter the array.</summary>
+    /// <summary>
+    /// The members, sorted by score, then by the bytes of the name. Later changes do not alter the array.
+    /// </summary>
     public ScoredMember[] InOrder => _inOrder ??= Sorted([.. _members.Values]);
 
-    /// <returns>Null if it is no member.</returns>
+    /// <returns>The member's score; null if it is not in the set.</returns>
     public double? ScoreOf(string name) => _members.GetValueOrDefault(name)?.Score;
 
+    /// <summary>Adds a member, or changes its score.</summary>
     /// <remarks>Adding zero turns -0 into 0, so that equal scores are stored alike.</remarks>
     public void Set(string name, double score) => (_members[name], _inOrder) = (new(name, score + 0.0), null);
 

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace OrleansKv.Engine;
 
-/// <summary>The scores of sorted sets as text: digits that give the number back, or "inf".</summary>
+/// <summary>Parses and formats the scores of sorted sets, as digits that round-trip exactly or as "inf".</summary>
 public static class Scores
 {
     private const NumberStyles Float =
         NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
 
-    /// <returns>False also for NaN, and for digits that are too large for a score.</returns>
+    /// <returns>False if the text is not a number, is NaN, or overflows a double.</returns>
     public static bool TryParse(string text, out double score)
     {
         if (text is [.., >= '0' and <= '9' or '.'])
@@ -17,7 +17,7 @@ public static class Scores
         return (text is ['+' or '-', .. var rest] ? rest : text).ToUpperInvariant() is "INF" or "INFINITY";
     }
 
-    /// <summary>With an exponent where Redis prints one.</summary>
+    /// <summary>Formats a score as Redis does, with an exponent in the same cases.</summary>
     public static string Format(double score)
     {
         var (invariant, sign) = (CultureInfo.InvariantCulture, double.IsNegative(score) ? "-" : "");

@@ -1,10 +1,10 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// One batch, in the order of <see cref="BatchSchedule"/>. Each operation ends as it would alone, unless the answer has
-/// no room left for its value.
+/// Runs the operations of one batch, in the order of <see cref="BatchSchedule"/>. Each has the result that it would
+/// have alone, unless the response has no room left for its value.
 /// </summary>
-/// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+/// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
 public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
 {
     private readonly int _maxAnswerBytes = engine.Options.MaxBatchAnswerBytes;
@@ -16,7 +16,11 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
 
     private bool IsFull => Interlocked.Read(ref _answerBytes) >= _maxAnswerBytes;
 
-    /// <remarks>Only writes are bulk: what other operations return is bounded by how many run at a time.</remarks>
+    /// <summary>Runs the operations, and returns a result for each.</summary>
+    /// <remarks>
+    /// Only a large batch of plain writes gets extra concurrency. Other operations may return values, and the
+    /// concurrency is what bounds their memory.
+    /// </remarks>
     public async Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations,
         CancellationToken cancellation)
     {
@@ -44,7 +48,10 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     private bool IsRetry(KeyOperation operation) =>
         operation.Change is { RepeatAge.Ticks: not 0 } && Forbidden(operation) is null;
 
-    /// <summary>It comes before the refusals of a batch, which advise sending the operation again.</summary>
+    /// <summary>
+    /// Checks the caller's permission for an operation. This refusal takes precedence over those of the batch, which
+    /// would advise a pointless retry.
+    /// </summary>
     private Refusal? Forbidden(KeyOperation operation) =>
         caller.Lacks(operation.Change is null ? Role.Read : Role.Write, operation.Key.Text);
 
@@ -55,7 +62,10 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         return new(read.Value is ReadResult.Found found ? NoRoom(found.Value) : read.Refusal, Read: read.Value);
     }
 
-    /// <summary>The first value always fits, so that a batch of one read always succeeds.</summary>
+    /// <summary>
+    /// Reserves room in the response for a value, or returns why there is none. The first value is exempt from the
+    /// response size limit, so that a batch can read any single key.
+    /// </summary>
     private Refusal? NoRoom(Value value)
     {
         var length = value.Bytes.Length;
@@ -77,8 +87,9 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     }
 }
 
-/// <param name="Change">Null for a read.</param>
+/// <summary>A read or a change of one key, in a batch or a transaction.</summary>
+/// <param name="Change">The change; null for a read.</param>
 public readonly record struct KeyOperation(Key Key, Change? Change);
 
-/// <summary>How one operation of a batch ended: with a refusal, or else with the result of its kind.</summary>
+/// <summary>The result of one operation: a refusal, a read result or a write result.</summary>
 public readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, WriteResult? Written = null);

@@ -1,9 +1,14 @@
 namespace OrleansKv.Engine;
 
-/// <summary>The steps of <see cref="FolderWalk"/> for a door. Each is short, and any node can take the next.</summary>
+/// <summary>
+/// Folder listings and range deletes, run as steps of a <see cref="FolderWalk"/>. Each step is short, and any node can
+/// continue from its cursor.
+/// </summary>
 public static class Folders
 {
-    /// <summary>After this time a page ends: clients show progress, and none of them times out.</summary>
+    /// <summary>
+    /// The time limit for one page. It is short, so that clients can show progress and do not time out.
+    /// </summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
@@ -25,7 +30,7 @@ public static class Folders
         if ((RefusalOf(FolderWalk.ProblemOfDelete(range), cursor) ?? caller.Lacks(Role.Write, range.Prefix)) is { } no)
             return no;
         if (string.IsNullOrEmpty(cursor)) engine.Audit.RecordDelete(caller, range);
-        // Another door may have stored longer keys than this one takes.
+        // Another interface may have stored longer keys than this one accepts.
         var walk = new Walk(engine, caller with { Rules = caller.Rules with { HasNodeLimits = false } });
         return await ResultOfAsync(walk.DeleteAsync(range, cursor, cancellation));
     }

@@ -11,10 +11,12 @@ public static class Histories
     /// <summary>Keys that one step of a purge looks at: few enough to end before a client gives up.</summary>
     private const int PurgePage = 256;
 
-    /// <summary>Keys that are purged at a time; each may have 1 MiB.</summary>
+    /// <summary>How many keys are purged concurrently. Each may take 1 MiB of memory.</summary>
     private const int Parallel = 32;
 
-    /// <summary>Whether each change of the key must be a revision of its own. In doubt, it must.</summary>
+    /// <summary>
+    /// Whether a history policy may cover the key, so that each change needs its own revision. True if in doubt.
+    /// </summary>
     public static bool MayKeepHistory(this StoreEngine engine, Caller caller, Key key) =>
         engine.Store.Histories?.MayCover(StoreEngine.Stored(caller, key)) is true;
 
@@ -29,7 +31,7 @@ public static class Histories
     }
 
     /// <summary>One page of the keys that have a value or a history. It ends early when it is large.</summary>
-    /// <param name="query">Ascending, and in the default mode.</param>
+    /// <param name="query">The range to list. It must be ascending, and in the default mode.</param>
     public static async ValueTask<Result<HistoryPage>> ListHistoriesAsync(
         this StoreEngine engine, Caller caller, ListQuery query, CancellationToken cancellation)
     {
@@ -47,7 +49,7 @@ public static class Histories
     }
 
     /// <summary>Removes all revisions of a key before its current one, which stays as it is.</summary>
-    /// <returns>After a refusal as unavailable, they may or may not be gone: retry.</returns>
+    /// <returns>What was purged. After an Unavailable refusal, the revisions may or may not be gone: retry.</returns>
     public static async ValueTask<Result<Purged>> PurgeHistoryAsync(
         this StoreEngine engine, Caller caller, Key key, CancellationToken cancellation)
     {
@@ -63,7 +65,7 @@ public static class Histories
     /// <summary>
     /// One step of purging the keys with a prefix. Any node can take the next step, or retry this one.
     /// </summary>
-    /// <param name="cursor">From the previous step; null for the first.</param>
+    /// <param name="cursor">The cursor from the previous step; null for the first.</param>
     public static async ValueTask<Result<Purged>> PurgeHistoriesAsync(
         this StoreEngine engine, Caller caller, string prefix, string? cursor, CancellationToken cancellation)
     {
@@ -71,7 +73,8 @@ public static class Histories
         var listed = await engine.ListHistoriesAsync(caller, new(prefix, cursor, PurgePage), cancellation);
         if (listed.Refusal is { } refusal) return refusal;
         var page = listed.Value;
-        // A star must neither look like a secret that is gone, nor widen what cannot be undone.
+        // The caller probably meant a wildcard. Reporting success would suggest that a secret is gone, and expanding
+        // the star would widen a purge that cannot be undone.
         if (prefix.EndsWith('*') && cursor is null && page is { Keys: [], Cursor: null })
             return new Refusal.Invalid($"No key begins with '{prefix}': here '*' is no wildcard, so leave it out.");
         var action = "purge the histories of" + AuditLog.Describe(caller, "prefix", prefix);
@@ -86,8 +89,8 @@ public static class Histories
     }
 
     /// <summary>
-    /// Completes the clear of an application, whose deletes have moved the values into the histories. The caller has
-    /// recorded the clear in the audit log.
+    /// Purges an application's histories to complete its clear, whose deletes have moved the values there. The caller
+    /// has recorded the clear in the audit log.
     /// </summary>
     /// <returns>How many keys had earlier revisions.</returns>
     public static async ValueTask<Result<long>> PurgeClearedAsync(this StoreEngine engine, Caller caller)
@@ -107,7 +110,9 @@ public static class Histories
         return total;
     }
 
-    /// <summary>The applications that have a policy, and a key with a value or a history.</summary>
+    /// <summary>
+    /// Lists the applications that have a history policy and at least one key with a value or a history.
+    /// </summary>
     public static async ValueTask<Result<List<string>>> ApplicationsWithHistoriesAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
     {
@@ -128,6 +133,7 @@ public static class Histories
         return names;
     }
 
+    /// <summary>Purges the histories of one page of keys.</summary>
     /// <returns>How many keys had earlier revisions; null if no majority answered in time.</returns>
     private static async Task<int?> PurgeAsync(
         IHistoryStore store, Caller caller, HistoryPage page, CancellationToken cancellation)
@@ -144,14 +150,16 @@ public static class Histories
     }
 }
 
-/// <summary>What a purge, or one of its steps, has removed and left.</summary>
+/// <summary>The result of purging histories, or of one step of a purge.</summary>
 /// <param name="Keys">How many keys had earlier revisions.</param>
-/// <param name="Unreached">The voters that may still hold some.</param>
+/// <param name="Unreached">The voters that may still hold purged revisions.</param>
 public sealed record Purged(int Keys, IReadOnlyList<NodeId> Unreached)
 {
-    /// <summary>For the next step; null after the last.</summary>
+    /// <summary>The cursor for the next step; null after the last.</summary>
     public string? Cursor { get; init; }
 
-    /// <summary>After a purge of all ordinary keys: the applications that keep histories of their own.</summary>
+    /// <summary>
+    /// The applications whose histories were left untouched. Set only after a purge of all ordinary keys.
+    /// </summary>
     public IReadOnlyList<string> Applications { get; init; } = [];
 }

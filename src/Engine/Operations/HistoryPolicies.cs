@@ -8,8 +8,8 @@ namespace OrleansKv.Engine;
 public static class HistoryPolicies
 {
     /// <summary>
-    /// The policies that cover keys which the caller may read: those of its application, or without one those of the
-    /// ordinary keys and of all applications.
+    /// Lists the policies on keys that the caller may read. A caller within an application gets only that
+    /// application's; any other gets those of the ordinary keys and of all applications.
     /// </summary>
     public static async ValueTask<Result<IReadOnlyList<HistoryPolicy>>> ListPoliciesAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
@@ -24,7 +24,8 @@ public static class HistoryPolicies
 
     /// <summary>Sets the policy of a prefix, among the keys of the caller's application if it has one.</summary>
     /// <returns>
-    /// Committed once it covers every change that begins afterward. NotApplied also while a node runs 0.5.
+    /// Committed once the policy covers every change that begins afterward. NotApplied if, among other reasons, a node
+    /// still runs version 0.5.
     /// </returns>
     public static async ValueTask<Result<WriteResult>> SetPolicyAsync(
         this StoreEngine engine, Caller caller, HistoryPolicy policy, CancellationToken cancellation)
@@ -44,7 +45,7 @@ public static class HistoryPolicies
     /// <summary>
     /// Ends the policy of exactly this prefix. The histories that no other policy covers are then removed.
     /// </summary>
-    /// <returns>As for setting one; ConditionFailed if there was no such policy.</returns>
+    /// <returns>Committed once the policy has ended; ConditionFailed if there was no such policy.</returns>
     public static async ValueTask<Result<WriteResult>> EndPolicyAsync(
         this StoreEngine engine, Caller caller, string prefix, CancellationToken cancellation)
     {

@@ -1,7 +1,10 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Calls that stand on listings.</summary>
-/// <remarks>Where a door passes <c>bytesOf</c>, that is the memory which a value takes in its answer.</remarks>
+/// <summary>
+/// Engine operations that scan keys: listing values and applications, finding the highest revision, and raising the
+/// lower bound for revisions.
+/// </summary>
+/// <remarks><c>bytesOf</c> returns the memory that a value takes in the response.</remarks>
 public static class Listings
 {
     private const string NoFloor =
@@ -9,8 +12,8 @@ public static class Listings
         + "still reading their keys after a start or a clear.";
 
     /// <summary>
-    /// A page whose values will be sent. It ends early when it is large or the store stops answering: the cursor says
-    /// where to continue.
+    /// Lists one page of keys with their values, and reserves memory for sending them. It ends early when it is large
+    /// or the store stops answering: the cursor says where to continue.
     /// </summary>
     public static async ValueTask<Result<ListResult>> ListValuesAsync(
         this StoreEngine engine, Caller caller, ListQuery query, Func<Value, long> bytesOf,
@@ -37,7 +40,7 @@ public static class Listings
         }
     }
 
-    /// <summary>The applications that have keys: one short listing for each.</summary>
+    /// <summary>Lists the applications that have keys, at the cost of one short listing for each.</summary>
     public static async ValueTask<Result<List<string>>> ApplicationsAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
     {
@@ -58,7 +61,9 @@ public static class Listings
     }
 
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync" path="/summary"/>
-    /// <remarks>All keys share the floors of the replicas, so the caller needs the right to all of them.</remarks>
+    /// <remarks>
+    /// A replica's lower bound for revisions applies to all its keys, so the caller must be an admin of all of them.
+    /// </remarks>
     public static async ValueTask<Result<FloorStep>> RaiseFloorAsync(
         this StoreEngine engine, Caller caller, long floor, string? cursor, CancellationToken cancellation,
         string prefix = "")

@@ -7,18 +7,21 @@ namespace OrleansKv.Engine;
 /// <summary>Takes entries from a range of keys.</summary>
 public static class Queues
 {
-    /// <summary>Each round of a take was lost to another worker, so the queue moves on.</summary>
+    /// <summary>
+    /// The maximum number of attempts at one take. An attempt is repeated only if another worker got the entry, so the
+    /// queue as a whole still makes progress.
+    /// </summary>
     private const int TakeRounds = 100;
 
     /// <summary>
-    /// The prefix of the receipts of takes. These keys never have a value: their tombstones keep what was taken, until
-    /// they are erased.
+    /// The prefix of the keys that record the result of each take for its retries. These keys never have a value: their
+    /// tombstones keep what was taken, until they are erased.
     /// </summary>
     private const string Receipts = "_takes/";
 
-    /// <summary>Deletes the first key of a range that no other worker is after.</summary>
-    /// <param name="idempotency">With it, a retry for the same range returns the same entry, or none again.</param>
-    /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+    /// <summary>Deletes and returns the first key of a range that no other worker is trying to take.</summary>
+    /// <param name="idempotency">If given, a retry for the same range returns the same entry, or again none.</param>
+    /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
     /// <returns>Null if the range is empty.</returns>
     public static async ValueTask<Result<Taken?>> TakeAsync(
         this StoreEngine engine, Caller caller, ListQuery range, Idempotency? idempotency, Func<Value, long> bytesOf,
@@ -26,13 +29,14 @@ public static class Queues
     {
         if (caller.Lacks(Role.Write, range.Prefix) is { } forbidden) return forbidden;
         var next = range with { Limit = 1, Mode = ListMode.Next };
-        // The caller names neither the entry nor the receipt, and a longer key than it may name must not block it.
+        // The engine, not the caller, picks the keys of the entry and the receipt, so the caller's prefixes and key
+        // length limit must not block the take.
         var taker = caller with
         {
             Grant = Grant.Everything(caller.Grant.Holder),
             Rules = caller.Rules with { HasNodeLimits = false },
         };
-        // A retry must not be offered an entry: the next takes would pass over it.
+        // Detect a retry before listing. An entry that is offered to a retry would be skipped by the next takes.
         if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
             && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
             && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
@@ -65,7 +69,10 @@ public static class Queues
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(scope)), 0, 16);
     }
 
-    /// <summary>An unknown outcome is settled by a retry with the same id, if that is recognized or applied.</summary>
+    /// <summary>
+    /// Deletes a listed entry if it is unchanged. After an unknown outcome it retries once with the same id, which
+    /// settles the outcome if the retry commits.
+    /// </summary>
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
@@ -80,10 +87,13 @@ public static class Queues
     }
 
     /// <summary>
-    /// One transaction deletes the entry and leaves a receipt at a key that every attempt locks. An empty range gets a
-    /// receipt too: otherwise a delayed first attempt could take an entry after its retry was answered without one.
+    /// Deletes a listed entry and, in the same transaction, stores the result (a receipt) at a key that every attempt
+    /// locks. An empty range gets a receipt too: otherwise a delayed first attempt could take an entry after its retry
+    /// was answered without one.
     /// </summary>
-    /// <param name="onlyIfRepeat">If no earlier attempt has committed, it fails as if the entry were gone.</param>
+    /// <param name="onlyIfRepeat">
+    /// True to only look for an earlier attempt. If none has committed, the call fails as if the entry were gone.
+    /// </param>
     private static async ValueTask<Result<Taken?>> DeleteOnceAsync(
         StoreEngine engine, Caller caller, ListQuery range, ListedKey? listed, Idempotency idempotency,
         bool onlyIfRepeat, CancellationToken cancellation)
@@ -110,7 +120,9 @@ public static class Queues
         return listed is null ? null : new Taken(committed, listed);
     }
 
-    /// <summary>Encodes the receipt of a take. The bytes are stored (src/Consensus/Codec/FORMAT.md).</summary>
+    /// <summary>
+    /// Encodes the result of a take for its retries. The format is persistent (src/Consensus/Codec/FORMAT.md).
+    /// </summary>
     private static ReadOnlyMemory<byte> ReceiptOf(ListedKey? taken)
     {
         var to = new ByteWriter(64 + (taken?.Entry.Value.Bytes.Length ?? 0));
@@ -133,6 +145,6 @@ public static class Queues
     }
 }
 
-/// <summary>How a take ended that did not find its range empty.</summary>
+/// <summary>The result of taking an entry from a queue, unless the queue was found empty.</summary>
 /// <param name="Entry">What was deleted, or may have been; null if there is none to show.</param>
 public sealed record Taken(WriteResult Outcome, ListedKey? Entry);

@@ -5,15 +5,20 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Creates the entries of one part of a backup whose keys do not exist, and counts what became of them. The same part
-/// can be sent again: what was created by then is recognized.
+/// Restores one part of a backup: creates the keys that do not exist, and counts the outcomes. Sending the same part
+/// again is safe, because the keys that it has already created are recognized.
 /// </summary>
-/// <param name="idempotency">Shared by all entries: ids are scoped to their keys.</param>
+/// <param name="idempotency">
+/// The idempotency key of the part. All entries can share it, because operation ids are scoped to their keys.
+/// </param>
 public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
 {
     private WriteResult? _failure;
 
-    /// <summary>A backup holds what any door has stored, so the node's own limits do not apply.</summary>
+    /// <summary>
+    /// Restores the entries. The node's configured size limits do not apply, because the entries may have been written
+    /// through an interface without them.
+    /// </summary>
     public async Task<Result<Restored>> RunAsync(
         IReadOnlyList<BackupItem.Entry> entries, CancellationToken cancellation)
     {
@@ -47,7 +52,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     {
         if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
         var isOverdue = entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        // An overdue value that has a history is stored for that, and expires again.
+        // An expired value with a history is restored for the sake of that history, and then expires again.
         if (isOverdue && entry.History.IsEmpty) return Fate.Expired;
         var key = StoreEngine.Stored(caller, entry.Key);
         var fate = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
@@ -58,7 +63,8 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     }
 
     /// <summary>
-    /// Moves the head of a sequence up to its saved position. A compare-and-set could lose to busy pushes forever.
+    /// Raises a sequence's last position to the one in the backup. It uses a transaction, because a compare-and-set
+    /// could lose to concurrent pushes forever.
     /// </summary>
     private async ValueTask<Fate> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
     {
@@ -88,7 +94,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     {
         WriteResult.Committed => Fate.Created,
         WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Fate.Existing,
-        // For the part as a whole it is no more than unknown: other entries may have been created.
+        // The outcome of the part as a whole is unknown, because other entries may have been created.
         WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
         _ => Fail(result),
     };
@@ -111,5 +117,6 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     }
 }
 
-/// <param name="Failure">The first; null if every entry was created, was there already or has expired.</param>
+/// <summary>The result of restoring one part of a backup.</summary>
+/// <param name="Failure">The first failure; null if every entry was created, was there already or has expired.</param>
 public sealed record Restored(int Created, int Existing, int Expired, WriteResult? Failure);

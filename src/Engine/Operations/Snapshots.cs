@@ -3,15 +3,17 @@ using OrleansKv.Backups;
 
 namespace OrleansKv.Engine;
 
-/// <summary>Backups of one instant: page by page for a door, or as a whole file.</summary>
+/// <summary>Point-in-time backups, read page by page for a client or written as a whole file.</summary>
 public static class Snapshots
 {
     /// <summary>
-    /// Without an application and a prefix, the ordinary keys are followed by those of all applications, under their
-    /// stored names.
+    /// Reads one page of a snapshot. Without an application and a prefix, the ordinary keys are followed by those of
+    /// all applications, under their stored names.
     /// </summary>
-    /// <param name="cursor">From the previous page; null: the instant is now.</param>
-    /// <param name="withHistories">Only if the client asks for them: an older one cannot read them.</param>
+    /// <param name="cursor">The cursor from the previous page; null to take a new snapshot.</param>
+    /// <param name="withHistories">
+    /// Whether to include histories. Clients must opt in, because older ones cannot read them.
+    /// </param>
     public static async ValueTask<Result<SnapshotPage.Read>> ReadSnapshotAsync(
         this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit, bool withHistories,
         CancellationToken cancellation)
@@ -39,9 +41,11 @@ public static class Snapshots
     }
 
     /// <summary>Writes the file that 'kv backup' would: of the caller's application, or of the whole store.</summary>
-    /// <param name="writer">It is completed.</param>
-    /// <param name="replace">Whether an older file of the name is replaced; otherwise it is an IOException.</param>
-    /// <returns>The header, which says whether the backup is of one instant.</returns>
+    /// <param name="writer">The destination, which this method completes.</param>
+    /// <param name="replace">
+    /// Whether to replace an existing file of the same name, instead of throwing an IOException.
+    /// </param>
+    /// <returns>The header, which says whether the backup is a point-in-time snapshot.</returns>
     /// <exception cref="IOException">The file cannot be written, or the store cannot be read.</exception>
     public static async Task<BackupHeader> BackupAsync(
         this StoreEngine engine, Caller caller, BackupWriter writer, Guid clusterId, bool replace,

@@ -3,8 +3,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// What the written keys keep for a retry of a transaction (rule R102): the branch, and the result of each change.
-/// These bytes are stored (src/Consensus/Codec/FORMAT.md).
+/// Encodes a transaction's receipt: the branch taken and the result of each change. The written keys keep it, so that a
+/// retry gets the original result (rule R102). The format is persistent (src/Consensus/Codec/FORMAT.md).
 /// </summary>
 internal static class TransactionReceipt
 {
@@ -16,10 +16,11 @@ internal static class TransactionReceipt
     private const byte HasValue = 16;
     private const byte ValueIsElsewhere = 32;
 
-    /// <summary>Stands for a value that is in the receipt of another key.</summary>
+    /// <summary>A placeholder for a returned value that is stored in the receipt of another key.</summary>
     private static readonly Value Elsewhere = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
 
-    /// <param name="keepsValue">Whether it has the value that the operation with this index returned.</param>
+    /// <summary>Encodes an outcome as a receipt.</summary>
+    /// <param name="keepsValue">Tells, by an operation's index, whether to include the value that it returned.</param>
     public static ReadOnlyMemory<byte> Write(TransactionOutcome outcome, Func<int, bool> keepsValue)
     {
         var to = new ByteWriter(32);
@@ -45,14 +46,19 @@ internal static class TransactionReceipt
         return to.WrittenMemory;
     }
 
-    /// <returns>The receipt with all values; null if a key has lost one.</returns>
+    /// <summary>
+    /// Merges the receipts of a transaction's keys, each of which has only its own key's returned values.
+    /// </summary>
+    /// <returns>
+    /// The receipt with all values; null if one is missing, the receipts disagree, or the result is too long.
+    /// </returns>
     public static Value? Join(IReadOnlyList<Value> receipts)
     {
         var outcome = Read(receipts[0].Bytes.Span);
         var results = outcome.Results.ToArray();
         foreach (var receipt in receipts.Skip(1).TakeWhile(_ => results.Any(IsElsewhere)))
         {
-            // An id that was applied twice, by a retry without its age, may have receipts of both lists.
+            // A retry that did not state its age may have been applied a second time, and taken the other branch.
             if (Read(receipt.Bytes.Span) is var other && other.Succeeded != outcome.Succeeded) return null;
             results = [.. results.Zip(other.Results, (known, more) => IsElsewhere(known) ? more : known)];
         }

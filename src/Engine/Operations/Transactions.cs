@@ -5,7 +5,8 @@ namespace OrleansKv.Engine;
 /// <summary>Transactions as clients send them: comparisons, then one of two lists of operations.</summary>
 public static class Transactions
 {
-    /// <param name="bytesOf">The memory that a value takes in the door's answer.</param>
+    /// <summary>Validates and runs a transaction.</summary>
+    /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
     public static async ValueTask<Result<TransactionOutcome>> TransactAsync(
         this StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf,
         CancellationToken cancellation)
@@ -23,7 +24,7 @@ public static class Transactions
         };
     }
 
-    /// <summary>The states of distinct keys at one instant. It writes nothing, unless they keep changing.</summary>
+    /// <summary>Reads distinct keys atomically. It writes nothing, unless they keep changing.</summary>
     public static async ValueTask<Result<IReadOnlyList<KeyState>>> ReadTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, CancellationToken cancellation)
     {
@@ -41,7 +42,7 @@ public static class Transactions
             : new Refusal.Unavailable(OutcomeTable.Describe(ended.Value).Reason);
     }
 
-    /// <summary>Both lists are checked, whichever would be carried out.</summary>
+    /// <summary>Validates a request. Both branches are checked, whichever would run.</summary>
     private static Refusal? RefusalOf(StoreEngine engine, Caller caller, TransactionRequest request)
     {
         var limit = engine.Options.MaxBatchOperations;
@@ -57,13 +58,15 @@ public static class Transactions
     {
         private readonly OrderedDictionary<Key, int> _indexes = [];
 
-        /// <summary>The memory that earlier decisions have reserved for the answer.</summary>
+        /// <summary>The memory that earlier evaluations of the transaction have reserved for the response.</summary>
         private long _reserved;
 
-        /// <summary>The outcome of the last decision.</summary>
+        /// <summary>The outcome of the latest evaluation of the transaction.</summary>
         public TransactionOutcome? Outcome { get; private set; }
 
-        /// <summary>Not null if the answer of the last decision had no room.</summary>
+        /// <summary>
+        /// The refusal if the latest evaluation's response exceeded a size or memory limit; otherwise null.
+        /// </summary>
         public Refusal? Refusal { get; private set; }
 
         public TransactionPlan Plan()
@@ -85,7 +88,10 @@ public static class Transactions
             };
         }
 
-        /// <summary>One key that the list always writes is proof enough, however busy its other keys are.</summary>
+        /// <summary>
+        /// Whether the untouched keys prove that no earlier attempt has run this branch. One untouched key that the
+        /// branch always writes is enough, however busy its other keys are.
+        /// </summary>
         private bool HasNotRun(IReadOnlyList<KeyOperation> list, Func<int, bool> isUntouched)
         {
             var changes = list.Where(step => step.Change is not null).ToList();
@@ -128,7 +134,10 @@ public static class Transactions
                 : WithReceipts(keys.Updates, Outcome);
         }
 
-        /// <summary>A returned value stays only with its own key, so that it is erased with that key.</summary>
+        /// <summary>
+        /// Builds the decision with the receipts from which a retry gets its result. A returned value is stored only
+        /// with its own key, so that it is erased with that key.
+        /// </summary>
         private TransactionDecision WithReceipts(List<KeyUpdate> updates, TransactionOutcome outcome)
         {
             var returning = (outcome.Succeeded ? request.Then : request.Else).Index()
@@ -150,7 +159,10 @@ public static class Transactions
             return new(null, Written: keys.Apply(index, change));
         }
 
-        /// <summary>The second list would take a balance of 30.5, or of "thirty", for one that is too low.</summary>
+        /// <summary>
+        /// The error for comparing a value that is not an integer with a bound. Running the else branch instead would
+        /// treat a balance of 30.5, or of "thirty", as too low.
+        /// </summary>
         private static WriteResult.WrongType NoInteger(Key key) => new(
             $"The key '{key}' is compared with a bound, but its value is not a 64-bit integer. Nothing was changed.");
 
@@ -160,7 +172,10 @@ public static class Transactions
         private static bool MayFindNothing(Change change) =>
             change is { IsDelete: true, Condition.Kind: ConditionKind.Always };
 
-        /// <summary>Before the commit: a value that a change returns may exist nowhere else afterwards.</summary>
+        /// <summary>
+        /// Reserves memory for the response, or returns why it does not fit. This happens before the commit, because a
+        /// value that a change returns may exist nowhere else afterward.
+        /// </summary>
         private Refusal? NoRoom(List<OperationResult> results)
         {
             var values = results
@@ -185,7 +200,8 @@ public static class Transactions
 }
 
 /// <summary>
-/// If all comparisons hold, the first list is carried out, and otherwise the second: in order, and all or nothing.
+/// A client's transaction. If all comparisons hold, the operations of <c>Then</c> run, and otherwise those of
+/// <c>Else</c>: in order, and all or nothing.
 /// </summary>
 /// <remarks>
 /// A delete whose condition is <see cref="Condition.Always"/> may find no value: its result says so, and the others are
@@ -199,14 +215,18 @@ public sealed record TransactionRequest(
 
 public readonly record struct KeyCondition(Key Key, Condition Condition);
 
-/// <param name="Result">Committed if a list was carried out; otherwise why not, as for one change.</param>
-/// <param name="Succeeded">Whether the comparisons held. Valid if a list was carried out or refused.</param>
-/// <param name="Results">One for each operation of the list that was carried out.</param>
+/// <summary>The result of a client's transaction.</summary>
+/// <param name="Result">Committed if a branch ran; otherwise the failure, as for a single change.</param>
+/// <param name="Succeeded">Whether the comparisons held. Valid if a branch ran or was refused.</param>
+/// <param name="Results">A result for each operation of the branch that ran.</param>
 public sealed record TransactionOutcome(WriteResult Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
 {
-    /// <summary>The index of the operation whose failure is the result; null if it is that of no operation.</summary>
+    /// <summary>The index of the operation that made the transaction fail; null if no single operation did.</summary>
     public int? RefusedAt { get; init; }
 
-    /// <summary>An earlier request with the idempotency key has committed. The results of its gets are empty.</summary>
+    /// <summary>
+    /// Whether this is the stored result of an earlier request with the same idempotency key. If so, the results of its
+    /// gets are empty.
+    /// </summary>
     public bool IsRetry { get; init; }
 }

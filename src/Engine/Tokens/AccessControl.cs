@@ -1,13 +1,15 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Turns what a client presents into a grant, and keeps the tokens of the cluster.</summary>
-/// <param name="store">Null: everything is allowed.</param>
+/// <summary>Maps a client's token or certificate to its permissions, and manages the cluster's access tokens.</summary>
+/// <param name="store">The store that holds the tokens. If null, everything is allowed.</param>
 public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditLog audit)
 {
-    /// <summary>How often a door has to ask again for a request that stays open.</summary>
+    /// <summary>How often the credentials of a long-running request must be checked again.</summary>
     public static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;
 
-    /// <summary>Others may change the table at the same time.</summary>
+    /// <summary>
+    /// The maximum number of compare-and-set attempts on the token table, which others may change concurrently.
+    /// </summary>
     private const int Attempts = 10;
 
     private static readonly Grant Anonymous = Grant.Everything("an anonymous client");
@@ -18,16 +20,22 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
 
     internal AuditLog Audit => audit;
 
-    /// <summary>Whether the certificate of a node has the rights of one. A removed node loses them.</summary>
+    /// <summary>Tells whether a node's certificate still grants access. That of a removed node does not.</summary>
     public Func<NodeId, bool> TrustsNode { get; set; } = _ => true;
 
-    /// <param name="certificate">The owner of the connection's certificate, if it has one of the cluster.</param>
+    /// <summary>Returns the permissions of a client that presents no token.</summary>
+    /// <param name="certificate">
+    /// The owner of the connection's certificate, if the cluster's authority issued it.
+    /// </param>
     /// <param name="node">The node whose certificate it is; null for that of a client.</param>
     /// <returns>Null if the client needs a token.</returns>
     public Grant? WithoutToken(string? certificate, NodeId? node) =>
         !HasTokens ? Anonymous : certificate is null || !Trusts(node) ? null : Grant.Everything(certificate);
 
-    /// <summary>A connection that stays open has to ask again.</summary>
+    /// <summary>
+    /// Whether a certificate still grants access: a client's (null) always does, a node's until the node is removed.
+    /// Long-lived connections must check this repeatedly.
+    /// </summary>
     /// <inheritdoc cref="WithoutToken" path="/param[@name='node']"/>
     public bool Trusts(NodeId? node) => node is not { } name || TrustsNode(name);
 

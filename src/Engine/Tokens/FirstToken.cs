@@ -1,12 +1,12 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The first token of a new cluster, from the configuration of its nodes, so that it can be deployed without a command
-/// on one of them.
+/// Creates a new cluster's first access token from the nodes' configuration, so that a deployment need not run a
+/// command on a node.
 /// </summary>
 public static class FirstToken
 {
-    /// <summary>The name of the token, as that of 'kv token bootstrap'.</summary>
+    /// <summary>The token's name, the same that 'kv token bootstrap' uses.</summary>
     public const string Name = "admin";
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);

@@ -1,18 +1,22 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The tokens as this node has read them last. A request costs no read; a revoked token is refused after <see
-/// cref="MaxAge"/> at most, on every node.
+/// This node's cached copy of the token table, which saves a read for each request. Every node refuses a revoked token
+/// within <see cref="MaxAge"/>.
 /// </summary>
 public sealed class TokenCache(ISystemStore store, TimeProvider time)
 {
-    /// <summary>A table that is older is read again while it is still used.</summary>
+    /// <summary>
+    /// The age after which the cached table is refreshed in the background, while requests still use it.
+    /// </summary>
     public static readonly TimeSpan RefreshAge = TimeSpan.FromSeconds(5);
 
-    /// <summary>A table that is older is not used: if no majority answers, no token can be checked.</summary>
+    /// <summary>
+    /// The age after which the cached table is no longer used. If no majority answers then, no token can be checked.
+    /// </summary>
     public static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
-    /// <summary>For an unknown token the table is read again, but not more often than this.</summary>
+    /// <summary>The minimum time between reads of the table that are caused by unknown tokens.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -31,7 +35,9 @@ public sealed class TokenCache(ISystemStore store, TimeProvider time)
         return known.Table.Find(secret) is { } created ? created : new Refusal.WrongToken();
     }
 
-    /// <summary>The next request sees what was just changed at this node.</summary>
+    /// <summary>
+    /// Drops the cached table, so that the next request sees a change that was just made at this node.
+    /// </summary>
     public void Forget()
     {
         lock (_gate) (_snapshot, _reading) = (null, null);
@@ -39,8 +45,10 @@ public sealed class TokenCache(ISystemStore store, TimeProvider time)
 
     private TimeSpan AgeOf(Snapshot snapshot) => time.GetElapsedTime(snapshot.Began);
 
-    /// <summary>One read at a time, whatever the number of requests.</summary>
-    /// <param name="enough">A table of this age need not be read again: another request may just have done it.</param>
+    /// <summary>Reads the token table. Concurrent requests share one read.</summary>
+    /// <param name="enough">
+    /// The age up to which the cached table is returned instead, since another request may just have refreshed it.
+    /// </param>
     private Task<Snapshot?> ReadAsync(TimeSpan enough)
     {
         lock (_gate)
@@ -77,6 +85,7 @@ public sealed class TokenCache(ISystemStore store, TimeProvider time)
         return found is ReadResult.Unavailable ? null : new(TokenTable.Of(found), began);
     }
 
-    /// <param name="Began">When the read began: it shows everything that was changed before.</param>
+    /// <summary>A cached copy of the token table.</summary>
+    /// <param name="Began">When the read began. The copy includes every earlier change.</param>
     private sealed record Snapshot(TokenTable Table, long Began);
 }

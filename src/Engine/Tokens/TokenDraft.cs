@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// What creates a token. In JSON, a member that it does not know is refused: without its prefixes, which may just be
-/// misspelled, a token would be valid for all keys.
+/// A request to create an access token. Unknown JSON members are refused, because a misspelled "prefixes" would
+/// otherwise create a token for all keys.
 /// </summary>
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
@@ -16,7 +16,7 @@ public sealed record TokenDraft(
     private const int MaxPrefixes = 100;
     private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789abcdef");
 
-    /// <returns>What is wrong with it; null if it describes a token.</returns>
+    /// <returns>The validation error; null if the request is valid.</returns>
     internal string? Problem() => this switch
     {
         _ when !CertificateOwner.IsLabel(Name) => "The name of a token has 1 to 63 letters, digits and hyphens.",
@@ -33,12 +33,12 @@ public sealed record TokenDraft(
     };
 
     /// <summary>
-    /// An application is stored as a prefix: a node of an older version would ignore a member of its own, and take
-    /// the token for one without limits.
+    /// Builds the token to store. A restriction to an application is stored as a prefix: an older node would ignore a
+    /// new JSON member, and treat the token as unrestricted.
     /// </summary>
     internal AccessToken ToToken(DateTimeOffset now)
     {
-        // The star is resolved here and never when a token is checked, so no stored token gains a right.
+        // A trailing '*' is resolved here and never when a token is checked, so no stored token gains a right.
         string[] prefixes = [.. (Prefixes ?? []).Select(PrefixPattern.ToPrefix)];
         if (prefixes.Contains("")) prefixes = [];
         if (Application is { } name)

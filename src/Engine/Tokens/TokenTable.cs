@@ -7,7 +7,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>One token. The secret itself is not stored.</summary>
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits: 256 random bits need no slower hash.</param>
-/// <param name="Prefixes">What the keys begin with; empty: all keys.</param>
+/// <param name="Prefixes">The key prefixes to which the token is limited; empty for all keys.</param>
 public sealed record AccessToken(
     string Name, string Hash, Role Role, IReadOnlyList<string> Prefixes, DateTimeOffset Created)
 {
@@ -21,7 +21,7 @@ public sealed record AccessToken(
 /// <summary>All tokens of the cluster: the value of one system key, so that one read checks every token.</summary>
 public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
 {
-    /// <summary>Every node keeps the whole table in memory.</summary>
+    /// <summary>The maximum number of tokens. Every node keeps the whole table in memory.</summary>
     public const int MaxTokens = 1000;
 
     /// <summary>The name of the system key.</summary>
@@ -39,14 +39,15 @@ public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
         return Convert.ToHexStringLower(hash);
     }
 
-    /// <returns>Null if it has too many tokens, or is longer than a value may be.</returns>
+    /// <returns>The serialized table; null if it has too many tokens, or is longer than a value may be.</returns>
     public Value? ToValue()
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(this, TokenJson.Default.TokenTable);
         return Tokens.Count <= MaxTokens && json.Length <= Limits.ValueBytes ? new(json, Value.Json) : null;
     }
 
-    /// <param name="read">A read of the system key: found or absent.</param>
+    /// <summary>Parses the stored table.</summary>
+    /// <param name="read">The result of reading its system key: Found, or Absent for an empty table.</param>
     public static TokenTable Of(ReadResult read) => read is ReadResult.Found { Value.Bytes: var json }
         ? JsonSerializer.Deserialize(json.Span, TokenJson.Default.TokenTable)!
         : new([]);

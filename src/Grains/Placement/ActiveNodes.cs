@@ -5,8 +5,10 @@ namespace OrleansKv.Grains.Placement;
 
 /// <summary>The nodes whose silos are active in this silo's view of the membership.</summary>
 /// <param name="self">The node of this silo.</param>
-/// <param name="local">This silo: whatever the membership says, no other one is this node.</param>
-/// <param name="store">Silos of other stores are left out.</param>
+/// <param name="local">
+/// This silo. Any other silo with this node's name is ignored, whatever the membership says.
+/// </param>
+/// <param name="store">Identifies the silos of this store. Others are left out.</param>
 /// <remarks>A silo has the name of its node.</remarks>
 public sealed class ActiveNodes(
     IClusterMembershipService membership, NodeId self, ILocalSiloDetails local, IStoreSilos store)
@@ -22,7 +24,10 @@ public sealed class ActiveNodes(
 
     public IReadOnlyDictionary<NodeId, SiloAddress> Silos => Latest.Silos;
 
-    /// <summary>This silo; while it is not active another one of this store, if there is one.</summary>
+    /// <summary>
+    /// The silo that should serve a call: this one or, while it is not active, another active silo of this store if
+    /// there is one.
+    /// </summary>
     public SiloAddress Nearest => Latest.Nearest;
 
     private Snapshot Latest
@@ -37,7 +42,8 @@ public sealed class ActiveNodes(
     }
 
     /// <summary>
-    /// A node that restarted may appear twice for a moment: the silo with the later generation is the live one.
+    /// Maps each node to its active silo. A node that restarted may appear twice for a moment: the silo with the later
+    /// generation is the live one.
     /// </summary>
     private Snapshot Take(ClusterMembershipSnapshot current, int version)
     {
@@ -58,14 +64,16 @@ public sealed class ActiveNodes(
 }
 
 /// <summary>
-/// Which silos are nodes of this store. If another cluster uses the same membership table, Orleans sees the silos of
-/// both, and each name twice.
+/// Tells which silos are nodes of this store. If another cluster uses the same membership table, Orleans sees the silos
+/// of both, and each name twice.
 /// </summary>
 public interface IStoreSilos
 {
     /// <summary>Incremented when <see cref="Contains"/> may return something else than before.</summary>
     int Version { get; }
 
-    /// <summary>Whether the silo with the name of this node is that node of this store.</summary>
+    /// <summary>
+    /// Whether the silo really is the given node of this store, and not another store's node with the same name.
+    /// </summary>
     bool Contains(NodeId node, SiloAddress silo);
 }

@@ -7,14 +7,16 @@ namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
 /// The automatic backups of one cluster in a folder. A file is one of them only if its header and its name agree; other
-/// files are never touched. Nodes that share the folder take no lock, which one that hangs would keep.
+/// files are never touched. Nodes that share the folder take no lock, because a hung node would never release it.
 /// </summary>
-/// <param name="clearEpoch">Changes with each clear of the store.</param>
+/// <param name="clearEpoch">Returns a number that increases with each clear of the store.</param>
 internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> clearEpoch, TimeProvider time)
 {
     private const string Unverified = ".unverified";
 
-    /// <summary>A node whose unfinished file has not changed for so long is no longer waited for.</summary>
+    /// <summary>
+    /// How long another node's unfinished backup may stay unchanged before this node stops waiting for it.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -27,7 +29,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     private readonly string _prefix = $"orleanskv-{$"{cluster:N}"[..8]}-";
     private readonly BackupMount _mount = new(node.Backup.Folder!, node.DataFolder);
 
-    /// <summary>The backups in the folder whose digests were checked, and the files as they were then.</summary>
+    /// <summary>
+    /// The cached integrity check of each backup file, with the size and modification time that the file had then.
+    /// </summary>
     private readonly Dictionary<string, (long Bytes, DateTime Written, bool IsIntact)> _checked = [];
 
     /// <summary>Whether another node is writing a backup here.</summary>
@@ -52,7 +56,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>The newest intact backup; null if there is none.</summary>
-    /// <param name="end">Later files were made by a wrong clock, and must not stand in for new ones.</param>
+    /// <param name="end">
+    /// The time from which backups are ignored. Their dates come from a wrong clock, and they must not suppress new
+    /// backups.
+    /// </param>
     public async Task<BackupHeader?> NewestAsync(DateTimeOffset end, CancellationToken stop)
     {
         foreach (var backup in Before(end))
@@ -62,13 +69,15 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>
-    /// The backups with a later date than one that was just made. They are never pruned, because the wrong clock may
-    /// also be the present one.
+    /// Returns the paths of backups that are dated in the future. They are never pruned, because it may be the current
+    /// clock that is wrong.
     /// </summary>
     public IEnumerable<string> DatedAfter(DateTimeOffset now) =>
         Before(DateTimeOffset.MaxValue).Where(backup => backup.Started > now).Select(PathOf);
 
-    /// <summary>Reads the whole file, but only the first time and after it has changed.</summary>
+    /// <summary>
+    /// Verifies a backup's digest. The whole file is read, but only the first time and after it has changed.
+    /// </summary>
     public async Task<bool> IsIntactAsync(BackupHeader backup, CancellationToken stop)
     {
         var file = new FileInfo(PathOf(backup));
@@ -86,9 +95,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         }
     }
 
-    /// <summary>Writes a backup, reads all of it again, and only then gives it its name.</summary>
+    /// <summary>Writes a backup under a temporary name, verifies it by reading it back, and then renames it.</summary>
     /// <param name="since">If another node has added a backup from this time on, the new one is dropped.</param>
-    /// <returns>Null if it was dropped.</returns>
+    /// <returns>The new backup's header; null if the backup was dropped.</returns>
     public async Task<BackupHeader?> AddAsync(
         Func<BackupWriter, Task> write, DateTimeOffset since, CancellationToken stop)
     {
@@ -117,7 +126,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         }
     }
 
-    /// <summary>A damaged backup counts for nothing, and is deleted once enough intact ones are newer.</summary>
+    /// <summary>
+    /// Deletes the backups that need not be kept. A damaged one does not count toward the number to keep, and is
+    /// deleted once enough intact ones are newer.
+    /// </summary>
     public async Task PruneAsync(BackupHeader newest, CancellationToken stop)
     {
         var all = Before(newest.Started.AddTicks(1));
@@ -131,7 +143,7 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         foreach (var old in all.Except(kept).Where(old => old.Started < oldest.Started)) File.Delete(PathOf(old));
     }
 
-    /// <returns>The newest first.</returns>
+    /// <returns>The backups that began before the given time, newest first.</returns>
     private BackupHeader[] Before(DateTimeOffset end)
     {
         var files = _folder.GetFiles($"{_prefix}*.backup");
@@ -149,7 +161,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         return isIntact;
     }
 
-    /// <summary>One node in common is enough, so the claim follows a cluster whose nodes are exchanged.</summary>
+    /// <summary>
+    /// Records this cluster's nodes as the folder's owner, or throws if a copy of the cluster owns it. One node in
+    /// common is enough, so ownership survives the gradual replacement of nodes.
+    /// </summary>
     private BackupOwner Claim()
     {
         string[] nodes = [.. node.Nodes.Select(one => $"{one.Key}={one.Value.Peer}")];
@@ -170,7 +185,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         return owner;
     }
 
-    /// <summary>The number of keys need not show a clear: those of applications survive it.</summary>
+    /// <summary>
+    /// If the store has been cleared, records the last backup before the clear, so that it is kept. Key counts may not
+    /// reveal a clear, because application keys survive it.
+    /// </summary>
     private async Task NoteClearAsync(BackupHeader added, long epoch, CancellationToken stop)
     {
         var owner = Claim();
@@ -187,7 +205,8 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         {
             stop.ThrowIfCancellationRequested();
             if (time.GetElapsedTime(touched) < Silence / 4) continue;
-            // A write, because on some shares only the owner of the mount may set the time of a file.
+            // Show other nodes that this one is still working. Use a write, because on some network shares only the
+            // owner of the mount may set a file's time.
             await File.WriteAllTextAsync(Heartbeat, "verifying", stop);
             touched = time.GetTimestamp();
         }
@@ -195,8 +214,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>
-    /// Leaves twice the store's reserve, so the store keeps taking values. Paths cannot tell whether two folders share
-    /// a disk, so the size does; any other disk keeps twice the default reserve.
+    /// Throws unless a write leaves twice the store's reserve free, so that the store keeps accepting values. A disk
+    /// counts as the store's if it has the same size, since paths cannot tell. Any other disk keeps twice the default
+    /// reserve.
     /// </summary>
     private void CheckRoom(int bytes)
     {

@@ -4,8 +4,8 @@ using OrleansKv.Hosting.Options;
 namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
-/// Keeps backups off the local disk while the share of their folder is not mounted. Its path may then still exist, so
-/// the node notes in its data folder where the backup folder was mounted.
+/// Keeps backups off the local disk while the network share for their folder is not mounted. The folder's path may then
+/// still exist, so the node notes in its data folder where the backup folder was mounted.
 /// </summary>
 /// <param name="table">The file that lists what should be mounted.</param>
 /// <param name="mounted">The file that lists what is mounted.</param>
@@ -15,7 +15,10 @@ internal sealed class BackupMount(
     private readonly string _note = Path.Combine(dataFolder, "backup-mount");
     private bool _hasWrittenNote;
 
-    /// <summary>Creates the folder, but only the last part of its path, and only before its first use.</summary>
+    /// <summary>
+    /// Checks that the backup folder is on the expected mount. Before its first use, creates the folder, but not its
+    /// parents.
+    /// </summary>
     /// <exception cref="IOException">The folder is missing, not on its disk, or in the data folder.</exception>
     public void Check()
     {
@@ -42,7 +45,8 @@ internal sealed class BackupMount(
     private static string[] LinesOf(string file) => File.Exists(file) ? File.ReadAllLines(file) : [];
 
     /// <summary>
-    /// Follows links and mounts. The check at the node's start does not, because a share that hangs would block it.
+    /// Whether the backup folder is inside the data folder, after resolving links and mounts. The check at startup does
+    /// not resolve them, because a hung network share would block it.
     /// </summary>
     private bool IsInDataFolder(string real, MountTable mounts)
     {
@@ -53,8 +57,9 @@ internal sealed class BackupMount(
     }
 
     /// <summary>
-    /// The note of an older release may name a folder that is only bound onto itself. A later backup in the folder
-    /// shows that it is still the same one. Each process renews the note, so files below a share are older.
+    /// Whether the folder has a backup that is newer than the record of its mount point, which shows that it is still
+    /// the same folder. An older release may have recorded a mere bind mount of the folder onto itself. Each process
+    /// rewrites the record, so local files that a mounted share had hidden are older.
     /// </summary>
     private bool HasBackupSinceNote() => Directory.EnumerateFiles(folder, "orleanskv-*.backup")
         .Any(backup => File.GetLastWriteTimeUtc(backup) > File.GetLastWriteTimeUtc(_note));
@@ -68,7 +73,7 @@ internal sealed class BackupMount(
             : System.Text.Encoding.UTF8.GetString(real, 0, Array.IndexOf(real, (byte)0));
     }
 
-    /// <summary>The mount points in the second column, except the root and folders bound onto themselves.</summary>
+    /// <summary>The mount points that fstab lists, except the root and folders bound onto themselves.</summary>
     private IEnumerable<string> Listed() =>
         from line in LinesOf(table)
         let fields = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)

@@ -3,12 +3,14 @@ using System.Text.Json;
 namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
-/// A hidden file beside the backups of a cluster, with what their headers do not say. A copy of a cluster has the same
-/// id as the original, so only the addresses tell the two apart.
+/// The contents of a hidden file that says which cluster owns a backup folder, and which backup preceded its latest
+/// clear. A copy of a cluster has the same id as the original, so only the addresses tell the two apart.
 /// </summary>
-/// <param name="Nodes">Each as its name and peer address, such as A=kv1:3100.</param>
-/// <param name="ClearEpoch">At the time of the newest backup.</param>
-/// <param name="BeforeClear">When the last backup with keys before the latest clear began.</param>
+/// <param name="Nodes">The cluster's nodes, each as its name and peer address, such as A=kv1:3100.</param>
+/// <param name="ClearEpoch">
+/// The store's clear epoch, which each clear increments, at the time of the newest backup.
+/// </param>
+/// <param name="BeforeClear">The start time of the last nonempty backup before the latest clear.</param>
 internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffset? BeforeClear)
 {
     /// <returns>Null if the file is missing or damaged.</returns>
@@ -25,7 +27,8 @@ internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffs
         }
     }
 
-    /// <param name="draft">A name that only this node uses: others may be writing the file too.</param>
+    /// <summary>Replaces the file atomically.</summary>
+    /// <param name="draft">A temporary path that only this node uses, since others may be writing the file too.</param>
     public void Write(string path, string draft)
     {
         using (var file = File.Create(draft))

@@ -2,7 +2,10 @@ using OrleansKv.Backups;
 
 namespace OrleansKv.Hosting.Backups;
 
-/// <summary>Which backups stay: the newest ones, and a few older ones that those cannot replace.</summary>
+/// <summary>
+/// Selects the backups to keep: the newest ones, the last point-in-time snapshot, and the last before a clear or a mass
+/// delete.
+/// </summary>
 internal static class BackupRetention
 {
     /// <param name="all">The intact backups, the newest first.</param>

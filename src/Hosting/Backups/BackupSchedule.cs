@@ -7,10 +7,10 @@ using OrleansKv.Hosting.Options;
 namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
-/// Gives the node's backup folder a backup in each interval. The files are its only state, so a restart changes
+/// Writes one backup per interval to the node's backup folder. The files are its only state, so a restart changes
 /// nothing, no node depends on another, and nodes that share a folder make one backup together.
 /// </summary>
-/// <param name="clearEpoch">Changes with each clear of the store.</param>
+/// <param name="clearEpoch">Returns a number that increases with each clear of the store.</param>
 /// <param name="completed">Called after each backup.</param>
 internal sealed class BackupSchedule(
     NodeOptions node, StoreEngine engine, ILogger log, Func<long> clearEpoch, Func<Task> completed)
@@ -30,7 +30,10 @@ internal sealed class BackupSchedule(
 
     public BackupScheduleStatus Status => _status;
 
-    /// <summary>A whole interval has passed without a backup; the minute is for short intervals.</summary>
+    /// <summary>
+    /// Whether a whole interval has passed without a backup. An extra minute of slack avoids false alarms with short
+    /// intervals.
+    /// </summary>
     public bool IsOverdue => (_time.GetUtcNow() - _status.Newest ?? Uptime) > (2 * _interval) + TimeSpan.FromMinutes(1);
 
     private TimeSpan Uptime => _time.GetElapsedTime(_started);
@@ -73,8 +76,8 @@ internal sealed class BackupSchedule(
     }
 
     /// <summary>
-    /// Notes that the backup of this interval is lost. Each further loss doubles the pause before the next one, because
-    /// a program may be moving every backup elsewhere.
+    /// Records that this interval's backup is lost, and returns whether to replace it immediately. Each further loss
+    /// doubles the pause before the next one, because a program may be moving every backup elsewhere.
     /// </summary>
     private bool MayReplace(BackupFolder folder, DateTimeOffset due)
     {
@@ -87,7 +90,10 @@ internal sealed class BackupSchedule(
         return _losses.Count == 1;
     }
 
-    /// <summary>An attempt that fails late, as on a disk that is too small, must not keep the cluster busy.</summary>
+    /// <summary>
+    /// The pause after a failed backup. It grows with the attempt's duration, so that attempts that fail late, as on a
+    /// disk that is too small, do not keep the cluster busy.
+    /// </summary>
     private static TimeSpan PauseAfter(TimeSpan attempt) =>
         TimeSpan.FromSeconds(Math.Clamp(5 * attempt.TotalSeconds, 10, 600));
 

@@ -13,7 +13,7 @@ internal sealed partial class MountTable
 {
     private readonly Mount[] _mounts;
 
-    /// <param name="lines">As in /proc/self/mountinfo.</param>
+    /// <param name="lines">The lines of /proc/self/mountinfo.</param>
     public MountTable(IEnumerable<string> lines) => _mounts =
     [
         .. from line in lines
@@ -29,16 +29,18 @@ internal sealed partial class MountTable
     public static string? Deepest(IEnumerable<string> mountPoints, string path) =>
         mountPoints.Where(point => IsWithin(path, point)).MaxBy(point => point.Length);
 
-    /// <summary>The kernel and fstab write white space and backslashes in octal, as in \040.</summary>
+    /// <summary>
+    /// Decodes the octal escapes, such as \040, that the kernel and fstab use for white space and backslashes.
+    /// </summary>
     public static string Unescape(string field) =>
         Octal().Replace(field, escape => $"{(char)Convert.ToInt32(escape.Value[1..], 8)}");
 
-    /// <summary>Whether anything is mounted there, if only the folder onto itself.</summary>
+    /// <summary>Whether anything is mounted at this path, even a bind mount of the folder onto itself.</summary>
     public bool Has(string mountPoint) => _mounts.Any(mount => mount.Point == mountPoint);
 
     /// <summary>
-    /// A mount does not count if the path would lead to the same files without it. systemd binds each folder of
-    /// ReadWritePaths onto itself, also the empty mount point of an absent share.
+    /// Finds the mount that stores a path, ignoring mounts without which the path would lead to the same files. systemd
+    /// bind-mounts each folder of ReadWritePaths onto itself, even the empty mount point of a missing network share.
     /// </summary>
     public StoredPlace PlaceOf(string path)
     {
@@ -64,10 +66,13 @@ internal sealed partial class MountTable
     [GeneratedRegex(@"\\[0-7]{3}")]
     private static partial Regex Octal();
 
-    /// <summary>The subvolumes of Btrfs share a device, and may be mounted at their own paths.</summary>
+    /// <summary>
+    /// Matches the id that tells Btrfs subvolumes apart. They share a device, and may be mounted at their own paths.
+    /// </summary>
     [GeneratedRegex(",subvolid=[0-9]+")]
     private static partial Regex Subvolume();
 
+    /// <summary>One line of the kernel's mount table.</summary>
     /// <param name="Root">The folder of the file system that appears at the mount point.</param>
     private sealed record Mount(string Id, string Parent, string Device, string Root, string Point)
     {

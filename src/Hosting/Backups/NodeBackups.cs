@@ -8,17 +8,21 @@ using OrleansKv.Replication;
 namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
-/// Runs the node's schedule, and knows when the cluster was last backed up in any way. That time is a system key, so
-/// all nodes show it, also after a restart.
+/// Runs the node's backup schedule, and tracks when the cluster was last backed up, automatically or by hand. That time
+/// is stored in a system key, so all nodes show it, even after a restart.
 /// </summary>
 internal sealed class NodeBackups
 {
-    /// <summary>Holds Unix milliseconds, in 8 bytes, little-endian.</summary>
+    /// <summary>
+    /// The system key that holds the time of the last backup: Unix milliseconds in 8 bytes, little-endian.
+    /// </summary>
     private const string LastKey = "membership/.backup";
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without a schedule, backups are taken to have stopped when a weekly one is a day late.</summary>
+    /// <summary>
+    /// The age at which the last backup counts as overdue on a node without a schedule: a week and a day.
+    /// </summary>
     private static readonly TimeSpan Forgotten = TimeSpan.FromSeconds(BackupOptions.LongestSeconds + (24 * 3600));
 
     private readonly NodeOptions _options;
@@ -27,7 +31,10 @@ internal sealed class NodeBackups
     private readonly ILogger _log;
     private readonly BackupSchedule? _schedule;
 
-    /// <summary>In Unix milliseconds, or 0: the time in the key, and one that is not there yet.</summary>
+    /// <summary>
+    /// The time of the last backup as stored in the system key, and a time that has yet to be stored there. Both are
+    /// Unix milliseconds, or 0 for none.
+    /// </summary>
     private long _stored, _unsaved;
 
     public NodeBackups(NodeOptions options, ReplicaHost replica, StoreEngine engine, ILogger log)
@@ -37,12 +44,17 @@ internal sealed class NodeBackups
             _schedule = new(options, engine, log, () => replica.Status.ClearEpoch, RecordAsync);
     }
 
-    /// <summary>Null on a node that was removed: it makes no backups, and hears of none.</summary>
+    /// <summary>
+    /// The state of the backups; null on a removed node, which neither makes backups nor learns of any.
+    /// </summary>
     public BackupStatus? Status => _replica.IsRemoved
         ? null
         : new(Last, _schedule?.IsOverdue ?? IsLastForgotten, _schedule?.Status);
 
-    /// <summary>A time far ahead came from a wrong clock, and must not hide that backups have stopped.</summary>
+    /// <summary>
+    /// Whether the last backup is too old, or is dated far in the future. Such a date came from a wrong clock, and must
+    /// not hide that backups have stopped.
+    /// </summary>
     private bool IsLastForgotten => _time.GetUtcNow() - Last > Forgotten
         || Last?.ToUnixTimeMilliseconds() - _replica.Cluster.StoreTime.Median.Latest > Forgotten.TotalMilliseconds;
 
@@ -58,7 +70,7 @@ internal sealed class NodeBackups
         return caller.Application is null ? RecordAsync() : Task.CompletedTask;
     }
 
-    /// <summary>Runs until it is canceled.</summary>
+    /// <summary>Makes the scheduled backups and keeps the time of the last backup up to date, until canceled.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
         RepeatAsync(ShareAsync, stop),
         _schedule is null ? Task.CompletedTask : RepeatAsync(() => TickAsync(_schedule, stop), stop));

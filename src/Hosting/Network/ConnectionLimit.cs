@@ -8,13 +8,19 @@ namespace OrleansKv.Hosting.Network;
 /// Bounds the open connections of a port. When there are too many, the one that has been idle longest is closed, not
 /// the new one: so no number of idle connections shuts out a health check, an operator or another node.
 /// </summary>
-/// <param name="max">Open connections. A busy one is never closed, so there may be more if all are busy.</param>
-/// <param name="reserve">How many more; then new ones are closed.</param>
+/// <param name="max">
+/// The limit on open connections. A busy one is never closed, so there may be more if all are busy.
+/// </param>
+/// <param name="reserve">
+/// How many connections beyond the limit are accepted if all are busy. Further ones are closed.
+/// </param>
 public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reserve)
 {
     private const int Reserve = 64;
 
-    /// <summary>The most files that are set aside for the reserve, and for connections that are being closed.</summary>
+    /// <summary>
+    /// The maximum number of file descriptors set aside for connections that exceed the limit or are being closed.
+    /// </summary>
     private const int MaxClosing = 512;
 
     private readonly Lock _gate = new();
@@ -25,14 +31,15 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
     private readonly LinkedList<Use> _idle = new();
     private int _open;
 
-    /// <param name="max">As configured.</param>
-    /// <param name="files">What the limit of open files leaves for these connections, the reserve included.</param>
+    /// <summary>Creates a limit that fits the available file descriptors.</summary>
+    /// <param name="max">The configured connection limit.</param>
+    /// <param name="files">The file descriptors available for these connections, including the reserve.</param>
     public static ConnectionLimit Within(int max, int files) => max + Reserve <= files
         ? new(max)
         : new(Math.Min(max, files - Math.Min(files / 8, MaxClosing)), Math.Min(Reserve, files / 8));
 
     /// <summary>Counts a connection that was just accepted; may close another one for it.</summary>
-    /// <returns>False: there is no room, and it was closed.</returns>
+    /// <returns>False if there is no room, and the new connection was closed.</returns>
     public bool TryAdmit(ConnectionContext connection)
     {
         var use = new Use(this, connection);
@@ -46,7 +53,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         return true;
     }
 
-    /// <summary>The first middleware of an admitted connection: it counts until this ends.</summary>
+    /// <summary>The connection middleware that stops counting a connection when it ends. It must come first.</summary>
     public static ConnectionDelegate Release(ConnectionDelegate next) => async connection =>
     {
         var use = connection.Features.GetRequiredFeature<Use>();
@@ -60,7 +67,9 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         }
     };
 
-    /// <summary>The middleware that runs before every request.</summary>
+    /// <summary>
+    /// The request middleware that marks a connection as busy, so that it is not closed during a request.
+    /// </summary>
     public RequestDelegate Before(RequestDelegate next) => async context =>
     {
         var use = context.Features.Get<Use>();
@@ -75,8 +84,10 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         }
     };
 
-    /// <summary>For a protocol other than HTTP.</summary>
-    /// <returns>What to call with true when the connection becomes busy, and with false when it is idle.</returns>
+    /// <summary>Lets a protocol other than HTTP report when a connection is busy.</summary>
+    /// <returns>
+    /// A callback to invoke with true when the connection becomes busy, and with false when it is idle.
+    /// </returns>
     public static Action<bool> ActivityOf(ConnectionContext connection)
     {
         var use = connection.Features.GetRequiredFeature<Use>();
@@ -87,7 +98,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         };
     }
 
-    /// <param name="idle">The connection to close for it.</param>
+    /// <param name="idle">The idle connection that must be closed to make room, if any.</param>
     private bool TryOpen(Use use, out Use? idle)
     {
         idle = null;
@@ -126,7 +137,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
                 Leave(use);
     }
 
-    /// <summary>It no longer counts, although closing it takes a moment.</summary>
+    /// <summary>Stops counting a connection immediately, although closing it takes a moment.</summary>
     private void Leave(Use use)
     {
         use.IsOpen = false;
@@ -134,7 +145,7 @@ public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reser
         if (use.Requests == 0) _idle.Remove(use.Place);
     }
 
-    /// <summary>A connection; its fields are guarded by the lock.</summary>
+    /// <summary>The tracked state of one connection. Its fields are guarded by the limit's lock.</summary>
     private sealed class Use
     {
         public Use(ConnectionLimit limit, ConnectionContext connection) =>

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http;
 namespace OrleansKv.Hosting.Network;
 
 /// <summary>
-/// The connections of clients. Before the node stops, every answer asks its client to close the connection: a request
-/// that is sent while the server closes it would have an unknown outcome.
+/// Counts client connections, and drains them at shutdown. Before the node stops, every answer asks its client to close
+/// the connection: a request that is sent while the server closes it would have an unknown outcome.
 /// </summary>
 internal sealed class Connections(TimeProvider time)
 {
@@ -30,16 +30,17 @@ internal sealed class Connections(TimeProvider time)
         }
     };
 
-    /// <summary>The middleware that runs before every request.</summary>
+    /// <summary>The request middleware that adds "Connection: close" to responses while the node is draining.</summary>
     public RequestDelegate Before(RequestDelegate next) => context =>
     {
         if (_isDraining) context.Response.Headers.Connection = "close";
         return next(context);
     };
 
+    /// <summary>Asks clients to close their connections, and waits for them.</summary>
     /// <returns>
-    /// When no connection is open and none was opened for a moment, or after this time: idle clients do not close
-    /// theirs.
+    /// Completes when no connection is open and none was opened for a moment, or at the timeout, since idle clients do
+    /// not close theirs.
     /// </returns>
     public async Task DrainAsync(TimeSpan patience)
     {

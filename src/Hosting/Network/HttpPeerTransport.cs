@@ -7,8 +7,11 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Hosting.Network;
 
-/// <summary>Sends hellos over HTTP, and upgrades a connection to one long-lived stream.</summary>
-/// <remarks>One stream needs no multiplexing, and HTTP/2 costs 6% of the puts on two cores.</remarks>
+/// <summary>
+/// The transport to one peer. It exchanges handshake messages (hellos) over HTTP, and upgrades a connection to one
+/// long-lived stream.
+/// </summary>
+/// <remarks>One stream needs no multiplexing, and HTTP/2 costs 6% of the put throughput on two cores.</remarks>
 internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCertificates? certificates = null)
     : IPeerTransport
 {
@@ -18,7 +21,7 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     /// </summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Large enough for the frames of many replies in one read.</summary>
+    /// <summary>The read buffer settings: large enough for the frames of many replies in one read.</summary>
     private static readonly StreamPipeReaderOptions Buffers = new(bufferSize: 64 * 1024);
 
     private readonly HttpClient _http = NewClient(node, address, certificates);
@@ -58,8 +61,8 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     public void Dispose() => _http.Dispose();
 
     /// <summary>
-    /// A peer that has accepted the connection gets as long as it grants for a handshake. If starved nodes gave up
-    /// sooner, they would spend their processors on handshakes that never complete.
+    /// Creates the HTTP client for a peer. Once connected, it allows as much time for the handshake as the server does.
+    /// If overloaded nodes gave up sooner, they would waste their processors on handshakes that never complete.
     /// </summary>
     private static HttpClient NewClient(NodeId node, string address, ClusterCertificates? certificates)
     {
@@ -89,7 +92,7 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            // The lookup of a name does not end when it is canceled.
+            // WaitAsync is needed because a DNS lookup ignores cancellation.
             await socket.ConnectAsync(to.DnsEndPoint, limit.Token).AsTask().WaitAsync(limit.Token);
             return new NetworkStream(socket, ownsSocket: true);
         }
@@ -127,7 +130,9 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
             _ended.Dispose();
         }
 
-        /// <summary>When sending fails, the connection is closed, so that reading ends too.</summary>
+        /// <summary>
+        /// Sends frames until the stream ends. When sending fails, the connection is closed, so that reading ends too.
+        /// </summary>
         private async Task SendAsync(Stream connection, FrameSender sender)
         {
             try

@@ -7,13 +7,16 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 namespace OrleansKv.Hosting.Network;
 
 /// <summary>
-/// Listeners that apply a <see cref="ConnectionLimit"/> before they accept the next connection. Middleware would be
-/// too late: it runs on another thread, and until then a burst of connections has used all files of the process.
+/// Listeners that apply a <see cref="ConnectionLimit"/> before they accept the next connection. Middleware would be too
+/// late: it runs on another thread, and by then a burst of connections could have used all file descriptors of the
+/// process.
 /// </summary>
 internal sealed class LimitedListeners(IConnectionListenerFactory listeners, ConnectionLimit limit)
     : IConnectionListenerFactory
 {
-    /// <summary>The endpoints of the server must use <see cref="ConnectionLimit.Release"/>.</summary>
+    /// <summary>
+    /// Makes Kestrel use these listeners. The endpoints of the server must use <see cref="ConnectionLimit.Release"/>.
+    /// </summary>
     public static void UseInKestrel(IServiceCollection services, ConnectionLimit limit) =>
         services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(provider =>
             new LimitedListeners(ActivatorUtilities.CreateInstance<SocketTransportFactory>(provider), limit));
@@ -23,7 +26,9 @@ internal sealed class LimitedListeners(IConnectionListenerFactory listeners, Con
 
     private sealed class Listener(IConnectionListener listener, ConnectionLimit limit) : IConnectionListener
     {
-        /// <summary>Connections that are accepted before the node's other work, such as pings, runs again.</summary>
+        /// <summary>
+        /// How many connections are accepted before the loop yields to the node's other work, such as pings.
+        /// </summary>
         private const int Batch = 32;
 
         private long _accepted;

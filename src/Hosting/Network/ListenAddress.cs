@@ -7,16 +7,16 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Hosting.Network;
 
 /// <summary>
-/// An address on which this node listens. An IP address and a port: exactly there. localhost: on both loopback
-/// addresses, since some clients try only the one to which localhost resolves first. Any other name: on all addresses
-/// of the machine, because a name may move, and may not resolve before the node is up.
+/// An address on which this node listens. An IP address is bound exactly. "localhost" binds both loopback addresses,
+/// since some clients try only the one that it resolves to first. Any other name binds all addresses of the machine,
+/// because a name may move, and may not resolve before the node is up.
 /// </summary>
 /// <param name="What">The purpose of the address, for messages: "HTTP" or "peer".</param>
 public sealed record ListenAddress(string What, string Text)
 {
     private const string Localhost = "localhost";
 
-    /// <summary>Where it listens; 127.0.0.1 for localhost.</summary>
+    /// <summary>The endpoint to bind: 127.0.0.1 for localhost, and the wildcard address for any other name.</summary>
     /// <exception cref="StartException">The text is not a host and a port.</exception>
     public IPEndPoint EndPoint
     {
@@ -30,7 +30,6 @@ public sealed record ListenAddress(string What, string Text)
         }
     }
 
-    /// <summary>The port at the end of the text.</summary>
     public int Port => HostAndPort.Port;
 
     private bool IsLocalhost => HostAndPort.Host.Equals(Localhost, StringComparison.OrdinalIgnoreCase);
@@ -39,10 +38,10 @@ public sealed record ListenAddress(string What, string Text)
         ? (host, port)
         : throw new StartException($"the {What} address '{Text}' is not a host and a port");
 
-    /// <summary>Whether the text is an IP address or localhost; otherwise it is a name.</summary>
+    /// <summary>Whether the host is an IP address or localhost, and so needs no DNS lookup.</summary>
     public bool IsFixed => IsLocalhost || IPAddress.TryParse(Host, out _);
 
-    /// <summary>The text without its port.</summary>
+    /// <summary>The address without its port.</summary>
     public string Host => HostAndPort.Host;
 
     /// <exception cref="StartException">The text is not an address.</exception>
@@ -57,8 +56,8 @@ public sealed record ListenAddress(string What, string Text)
     }
 
     /// <summary>
-    /// Listens for a moment. Called before the disk is opened, so that a node that cannot listen does not modify the
-    /// disk.
+    /// Checks that the address is free by binding it briefly. Called before the disk is opened, so that a node that
+    /// cannot listen does not modify the disk.
     /// </summary>
     /// <exception cref="StartException">The address is in use, or does not belong to this machine.</exception>
     public void EnsureFree()
@@ -89,7 +88,7 @@ public sealed record ListenAddress(string What, string Text)
         }
     }
 
-    /// <param name="host">An IPv6 address is in brackets.</param>
+    /// <param name="host">The host, with its brackets if it is an IPv6 address.</param>
     /// <returns>False if the text is not a host and a port.</returns>
     public static bool TryParse(string text, out string host, out int port)
     {
@@ -101,7 +100,7 @@ public sealed record ListenAddress(string What, string Text)
         {
             UriHostNameType.IPv4 => true,
             UriHostNameType.IPv6 => host[0] == '[',
-            // No name ends in a number: it is an address with a mistake.
+            // No host name has a numeric last label, so that would be a mistyped IP address.
             UriHostNameType.Dns => !host[(host.LastIndexOf('.') + 1)..].All(char.IsAsciiDigit),
             _ => false,
         };
@@ -116,6 +115,7 @@ public sealed record ListenAddress(string What, string Text)
         MayPass = true,
     };
 
+    /// <summary>Whether an exception means that the address is in use.</summary>
     /// <param name="why">The exception of a socket, or of Kestrel, which wraps it.</param>
     private static bool IsTaken(Exception? why) => why switch
     {
@@ -126,8 +126,8 @@ public sealed record ListenAddress(string What, string Text)
 }
 
 /// <summary>
-/// The ports that the system gives to outgoing connections. While a node is down, the connection of any program may get
-/// the port on which the node listened.
+/// The ephemeral port range, from which the system assigns ports to outgoing connections. While a node is down, any
+/// program's connection may take the node's port if it is in this range.
 /// </summary>
 internal static class OutgoingPorts
 {
@@ -137,7 +137,7 @@ internal static class OutgoingPorts
 
     public static bool Include(int port) => port >= Range.First && port <= Range.Last;
 
-    /// <returns>What may have taken the port, and what to do.</returns>
+    /// <returns>A message that explains what may have taken the port, and what to do.</returns>
     public static string Warning(int port) =>
         $"Port {port} is one of those that the system gives to outgoing connections, {Range.First} to {Range.Last}: a"
         + " connection of any program may use it for now. Try again, or choose a port outside this range";

@@ -13,7 +13,7 @@ public static class NodeTls
 {
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>A client that is slower holds a socket for nothing.</summary>
+    /// <summary>The time limit for a TLS handshake, so that a stalled client cannot hold a socket.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The TLS options for one connection to another node, with the current certificate.</summary>
@@ -26,8 +26,8 @@ public static class NodeTls
         RemoteCertificateValidationCallback = (_, remote, sent, _) => certificates.OwnerOf(remote, sent)?.Node == node,
     };
 
-    /// <summary>Only nodes of the cluster may connect.</summary>
-    /// <param name="refused">Is called with the address and the reason when a certificate is refused.</param>
+    /// <summary>Enables mutual TLS on a listener, so that only nodes of the cluster may connect.</summary>
+    /// <param name="refused">Called with the address and the reason when a certificate is refused.</param>
     internal static void UseTlsForNodes(
         this ListenOptions listen, ClusterCertificates certificates, Action<IPAddress?, string> refused) =>
         listen.UseHttps(Callback(certificates, (connection, owner) =>
@@ -39,8 +39,8 @@ public static class NodeTls
         }));
 
     /// <summary>
-    /// Everyone may connect. A certificate of the cluster is noted as a feature, <see cref="CertificateOwner"/>; others
-    /// are ignored.
+    /// Enables TLS on a listener that anyone may connect to. A client certificate of this cluster is recorded as the
+    /// connection's <see cref="CertificateOwner"/> feature; other certificates are ignored.
     /// </summary>
     public static void UseTlsForClients(this ListenOptions listen, ClusterCertificates certificates)
     {

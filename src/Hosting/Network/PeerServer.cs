@@ -33,38 +33,42 @@ internal sealed class PeerServer : IPeerServer
     public const string Protocol = "orleanskv-frames";
 
     /// <summary>
-    /// In the request that opens a stream and in its answer: the highest feature level that the program knows (rule
-    /// R59).
+    /// The header in which both ends of a new stream state the highest feature level (protocol version) that they
+    /// support, so that incompatible nodes do not connect (rule R59).
     /// </summary>
     public const string LevelHeader = "OrleansKv-Feature-Level";
 
-    /// <summary>In the request that opens a stream: pongs may carry a <see cref="SpeedReport"/>.</summary>
+    /// <summary>
+    /// The request header by which a peer says that it accepts a <see cref="SpeedReport"/> in the replies to its pings.
+    /// </summary>
     public const string SpeedHeader = "OrleansKv-Speed-Reports";
 
-    /// <summary>In the answer that opens a stream: the lowest level at which the program votes (rule R146).</summary>
+    /// <summary>
+    /// The response header that states the lowest feature level (protocol version) at which this program can vote (rule
+    /// R146).
+    /// </summary>
     private const string OldestLevelHeader = "OrleansKv-Oldest-Level";
 
-    /// <summary>The most bytes of a hello, which usually has a few hundred.</summary>
+    /// <summary>The size limit, in bytes, of a peer's handshake message, which usually has a few hundred.</summary>
     private const int LongestHello = 4096;
 
-    /// <summary>In bytes, for each connection: what a peer may send before this node has read it.</summary>
+    /// <summary>The size limit of each connection's read buffer, in bytes.</summary>
     private const int UnreadBytes = 256 * 1024;
 
     private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A stream is aborted if no ping arrives on it for this long, because it is half open, or if the peer takes
-    /// nothing of what is sent. Three times the longest pause between pings, whatever timing the peer is configured
-    /// with.
+    /// How long a stream may go without a ping (it is half open), or without the peer reading, before it is aborted. It
+    /// is three times the longest ping interval that a peer can be configured with.
     /// </summary>
     internal static readonly TimeSpan DeadAfter = TimeSpan.FromMilliseconds(3 * ReplicationTiming.MaxPing);
 
-    /// <summary>Large enough for the frames of many requests in one read.</summary>
+    /// <summary>The read buffer settings: large enough for the frames of many requests in one read.</summary>
     private static readonly StreamPipeReaderOptions Buffers = new(bufferSize: 64 * 1024);
 
     /// <summary>
-    /// Replaces the source of the framework, whose span of a stream would last for days and be the parent of everything
-    /// on it.
+    /// An activity source that nothing listens to. It replaces ASP.NET Core's, whose span for a stream would last for
+    /// days and be the parent of everything on it.
     /// </summary>
     private static readonly ActivitySource Untraced = new("OrleansKv.Peers");
 
@@ -83,7 +87,9 @@ internal sealed class PeerServer : IPeerServer
     private readonly LogThrottle _refusals = new(TimeProvider.System);
 #pragma warning restore RS0030
 
-    /// <param name="certificates">Null: without TLS; every peer is then trusted to be who it says.</param>
+    /// <param name="certificates">
+    /// The cluster's certificates. If null, there is no TLS, and every peer is trusted to be who it says.
+    /// </param>
     public PeerServer(
         ListenAddress address, ILocalNode self, ILoggerFactory logs, ClusterCertificates? certificates = null)
     {
@@ -110,6 +116,7 @@ internal sealed class PeerServer : IPeerServer
         _app.MapGet(StreamPath, StreamAsync);
     }
 
+    /// <summary>Reads the range of protocol versions that a peer supports from its headers.</summary>
     /// <param name="header">Returns the value of a header; null if it is missing.</param>
     public static PeerProgram ProgramIn(Func<string, string?> header)
     {
@@ -149,7 +156,8 @@ internal sealed class PeerServer : IPeerServer
     }
 
     /// <summary>
-    /// Any web page can make a browser send a POST to any address. Browsers mark such requests; nodes do not.
+    /// Refuses requests from browsers, because any web page can make one send a POST to any address. Browsers add
+    /// Origin or Sec-Fetch headers; nodes do not.
     /// </summary>
     private static Task RefuseBrowsersAsync(HttpContext context, RequestDelegate next)
     {
@@ -226,7 +234,7 @@ internal sealed class PeerServer : IPeerServer
         context.Response.Headers.Upgrade = Protocol;
         context.Response.Headers[LevelHeader] = $"{FeatureLevel.Latest}";
         context.Response.Headers[OldestLevelHeader] = $"{FeatureLevel.Oldest}";
-        // Without these, release 0.6 would send no traces and prepare no share.
+        // Without these, release 0.6 would neither send traces nor use one Paxos prepare for all the keys that it owns.
         context.Response.Headers["OrleansKv-Traces"] = "1";
         context.Response.Headers["OrleansKv-Share-Terms"] = "1";
         await using var stream = await upgrade.UpgradeAsync();
@@ -285,12 +293,15 @@ internal sealed class PeerServer : IPeerServer
         }
     }
 
-    /// <summary>The write that was in progress then still is.</summary>
+    /// <summary>
+    /// Whether a write that was in progress at the previous check is still unfinished. The write counter is odd during
+    /// a write.
+    /// </summary>
     private static bool IsStuck(PeerSession session, long writes) => writes % 2 == 1 && session.Writes == writes;
 
     /// <returns>
-    /// The node whose certificate the connection has; null without TLS. No node has the default name: the certificate
-    /// may have expired since the handshake.
+    /// The node whose certificate the connection has; null without TLS. If the certificate has expired since the
+    /// handshake, the default id, which matches no node.
     /// </returns>
     private NodeId? Sender(HttpContext context) => _certificates is null
         ? null

@@ -5,10 +5,12 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>The object "backup" of the cluster file: automatic backups.</summary>
-/// <param name="Folder">The node's own, or one that it shares with other nodes. Null or empty: none are made.</param>
-/// <param name="IntervalSeconds">Intervals count from 1970 in UTC, so those of a day begin at midnight.</param>
-/// <param name="Keep">The backups of this cluster that stay in the folder.</param>
+/// <summary>The "backup" section of the cluster file, which configures automatic backups.</summary>
+/// <param name="Folder">The backup folder, which nodes may share. Null or empty turns automatic backups off.</param>
+/// <param name="IntervalSeconds">
+/// The time between backups. Intervals are aligned to the Unix epoch, so daily ones begin at midnight UTC.
+/// </param>
+/// <param name="Keep">How many of this cluster's newest backups are kept in the folder.</param>
 public sealed partial record BackupOptions(
     [property: Description("a folder"), DisplayFormat(NullDisplayText = "no automatic backups")]
     string? Folder = null,
@@ -22,10 +24,15 @@ public sealed partial record BackupOptions(
     /// <summary>The most backups that may be kept: their headers are read before each backup.</summary>
     internal const int MostKept = 10_000;
 
-    /// <summary>With an absolute folder, which does not depend on where the node was started.</summary>
-    /// <param name="clusterFile">A relative folder is beside it; without one, in the working folder.</param>
-    /// <param name="where">What the user calls the option.</param>
-    /// <exception cref="StartException">The text is not a folder of this system.</exception>
+    /// <summary>
+    /// Returns these options with the folder validated and made absolute, so that it does not depend on the working
+    /// directory.
+    /// </summary>
+    /// <param name="clusterFile">
+    /// The cluster file, against whose directory a relative folder is resolved; null for the working directory.
+    /// </param>
+    /// <param name="where">The option's name as the user gave it, for error messages.</param>
+    /// <exception cref="StartException">The folder is not a valid local path.</exception>
     internal BackupOptions Resolved(string? clusterFile, string where)
     {
         if (Folder is not { Length: > 0 } folder) return this;
@@ -46,8 +53,11 @@ public sealed partial record BackupOptions(
         return this with { Folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder, beside)) };
     }
 
-    /// <summary>A data folder is emptied when its disk is replaced, and before a restore.</summary>
-    /// <returns>Null if the folder suits a node with this data folder.</returns>
+    /// <summary>
+    /// Checks that the backup folder is outside the data folder, which is emptied when its disk is replaced and before
+    /// a restore.
+    /// </summary>
+    /// <returns>The error message; null if the backup folder is acceptable.</returns>
     internal string? ProblemBeside(string dataFolder) =>
         Folder is { Length: > 0 } && Path.GetRelativePath(dataFolder, Folder) is var path && !Path.IsPathRooted(path)
         && path.Split(Path.DirectorySeparatorChar)[0] != ".."
@@ -57,11 +67,13 @@ public sealed partial record BackupOptions(
     internal static string InDataFolder(string folder) =>
         $"the backup folder {folder} is in the data folder: choose another, preferably on another disk";
 
-    /// <summary>$HOME, ${HOME}, $(HOME) or %APPDATA% at the beginning of a name.</summary>
+    /// <summary>
+    /// Matches a shell variable at the start of a path segment: $HOME, ${HOME}, $(HOME) or %APPDATA%.
+    /// </summary>
     [GeneratedRegex(@"(^|[/\\])(\$[A-Za-z{(]|%\w+%)")]
     private static partial Regex Variable();
 
-    /// <summary>s3://bucket, host:/path, or the drive or share of another system.</summary>
+    /// <summary>Matches a remote location: s3://bucket, host:/path, or a Windows drive or network share.</summary>
     [GeneratedRegex(@"^([^/\\]*:|\\\\)")]
     private static partial Regex Remote();
 }

@@ -6,9 +6,10 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>
-/// What a node makes of the <see cref="ClusterFile"/>, its variables and its flags: checked, and with the defaults.
+/// A node's effective settings from the <see cref="ClusterFile"/>, environment variables and flags: validated, and with
+/// defaults filled in.
 /// </summary>
-/// <param name="Limits">The limits of the HTTP API, which parses them; null: the defaults.</param>
+/// <param name="Limits">The "limits" section, not parsed yet; null for the defaults.</param>
 /// <param name="Hosts">
 /// The host names by which clients call the nodes, besides localhost, IP addresses and the addresses of the nodes;
 /// "*.example.com" is every name that ends in ".example.com".
@@ -16,8 +17,8 @@ namespace OrleansKv.Hosting.Options;
 /// <param name="Level">The lowest level that is logged.</param>
 /// <param name="Format">How the lines of the log are written.</param>
 /// <param name="Disk">How much of their disks the nodes may fill; null: the defaults.</param>
-/// <param name="Tls">Null: no encryption and no credentials.</param>
-/// <param name="Insecure">Nodes may listen beyond this machine without TLS.</param>
+/// <param name="Tls">The TLS settings; null for no encryption and no authentication.</param>
+/// <param name="Insecure">Whether nodes may listen on addresses other than loopback without TLS.</param>
 public sealed record ClusterSettings(
     IReadOnlyDictionary<NodeId, NodeAddress> Nodes, MembershipOptions? Membership, ReplicationTiming Timing,
     JsonElement? Limits = null, IReadOnlyList<string>? Hosts = null, LogLevel Level = LogLevel.Information,
@@ -25,10 +26,12 @@ public sealed record ClusterSettings(
 {
     public BackupOptions Backup { get; init; } = new();
 
-    /// <summary>On the Redis port only commands on the same key keep their order.</summary>
+    /// <summary>Whether the Redis port keeps a connection's commands in order only if they use the same key.</summary>
     public bool RedisOrdersByKey { get; init; }
 
-    /// <summary>The Redis port refuses what is too large to be atomic.</summary>
+    /// <summary>
+    /// Whether the Redis port refuses a command or transaction that is too large to be atomic, instead of splitting it.
+    /// </summary>
     public bool RedisRefusesOversize { get; init; }
 
     /// <exception cref="StartException">
@@ -36,7 +39,9 @@ public sealed record ClusterSettings(
     /// </exception>
     public static ClusterSettings Read(string path) => Of(Settings.Read(path));
 
-    /// <summary>The cluster file with what the environment and the command line override.</summary>
+    /// <summary>
+    /// Builds the settings from the cluster file and the overrides from the environment and the command line.
+    /// </summary>
     /// <exception cref="StartException">A value is invalid; the exception has all problems that were found.</exception>
     public static ClusterSettings Of(Settings given)
     {
@@ -67,7 +72,8 @@ public sealed record ClusterSettings(
     }
 
     /// <returns>
-    /// Null: the nodes run without silos. Without a "membership" that depends on whether they have silo addresses.
+    /// Where Orleans' membership table is kept; null if the nodes run without silos. If "membership" is not set, they
+    /// run silos only if silo addresses are configured.
     /// </returns>
     private static MembershipOptions? MembershipOf(Settings given, IEnumerable<NodeAddress> nodes)
     {

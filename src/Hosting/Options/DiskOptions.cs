@@ -3,22 +3,25 @@ using System.ComponentModel.DataAnnotations;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>
-/// The object "disk" of the cluster file: when values are refused because a disk is nearly full, how much of it is kept
-/// in memory, and how fast disks are verified and filled in the background.
+/// The "disk" section of the cluster file: the space limits at which values are refused, the cache size, and the rates
+/// of background verification and catch-up.
 /// </summary>
 /// <param name="ReserveMiB">
-/// Free space, 1 to 1,048,576 MiB. Default: 256, or 5% of a disk smaller than 5 GiB.
+/// The disk space to keep free, 1 to 1,048,576 MiB. Default: 256, or 5% of a disk smaller than 5 GiB.
 /// </param>
-/// <param name="QuotaMiB">Size of the store of one node, 16 to 1,048,576 MiB. Default: no quota.</param>
+/// <param name="QuotaMiB">The maximum size of the store of one node, 16 to 1,048,576 MiB. Default: no quota.</param>
 /// <param name="ScrubMiBPerSecond">
-/// What the scrub reads, 1 to 1,024 MiB/s; 0: off. Default 4: a tenth of what a slow disk can do, and 340 GiB a day.
+/// The rate at which a node reads its disk to find damage, 1 to 1,024 MiB/s; 0: off. Default 4: a tenth of what a slow
+/// disk can do, and 340 GiB a day.
 /// </param>
 /// <param name="VerifyMiBPerSecond">
-/// What each replica reads to be compared with the others, about once a day, 1 to 1,024 MiB/s; 0: off. Default 4.
+/// The rate at which each replica reads to be compared with the others, about once a day, 1 to 1,024 MiB/s; 0: off.
+/// Default 4.
 /// </param>
 /// <param name="CatchUpRecordsPerSecond">
-/// Records that a node fetches when it has missed them or has a new disk, 100 to 1,000,000 per second; 0: no bound.
-/// Each full 16 KiB of a value counts as one more. Default: no bound, but it rests while clients keep the node busy.
+/// The rate at which a node fetches the records that it has missed, or fills a new disk: 100 to 1,000,000 per second,
+/// or 0 for no limit. Each full 16 KiB of a value counts as another record. By default there is no limit, but catch-up
+/// pauses while clients keep the node busy.
 /// </param>
 /// <param name="CacheMiB">
 /// Memory for all caches of a node, 16 to 1,048,576 MiB. Default: an eighth of what .NET may use, which follows the
@@ -44,7 +47,10 @@ public sealed record DiskOptions(
     public const int Highest = 1024 * 1024;
     public const int SmallestCache = 16;
 
-    /// <summary>The machine may have other work, and its page cache holds the files in less space.</summary>
+    /// <summary>
+    /// The cap on the default cache size, in MiB. The machine may have other work, and its page cache holds the same
+    /// data more compactly.
+    /// </summary>
     private const int LargestDefaultCache = 1024;
     private const int Fastest = 1024;
 
@@ -58,6 +64,7 @@ public sealed record DiskOptions(
 
     public long CacheBytes => CacheBytesWith(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
+    /// <summary>Returns the cache size in bytes: as configured, or else derived from the available memory.</summary>
     /// <param name="memory">Bytes that .NET may use.</param>
     public long CacheBytesWith(long memory) =>
         (CacheMiB ?? Math.Clamp((memory / 8) >> 20, SmallestCache, LargestDefaultCache)) << 20;

@@ -15,7 +15,7 @@ public sealed record LogOptions(
     string Level = "information",
     [property: AllowedValues("text", "json", "systemd")] string Format = "text")
 {
-    /// <summary>The level as a number, also if it was given by the name that other programs use.</summary>
+    /// <summary>The level as a .NET log level. Other programs' names, such as "warn", are accepted too.</summary>
     internal LogLevel Lowest => Level.ToUpperInvariant() switch
     {
         "VERBOSE" => LogLevel.Trace,

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>What a node finds on its machine when it starts.</summary>
+/// <summary>The host name, IP addresses and environment of the machine on which a node starts.</summary>
 /// <param name="Name">The host name.</param>
 /// <param name="Variables">The environment variables that begin with ORLEANSKV_.</param>
 public sealed record Machine(
@@ -19,7 +19,9 @@ public sealed record Machine(
             .Where(variable => $"{variable.Key}".StartsWith(NodeOption.Prefix, StringComparison.OrdinalIgnoreCase))
             .ToDictionary(variable => $"{variable.Key}", variable => $"{variable.Value}"));
 
-    /// <summary>The node of this machine: all machines of a cluster can have the same command line.</summary>
+    /// <summary>
+    /// Finds the node whose address belongs to this machine, so that all machines can use the same command line.
+    /// </summary>
     /// <exception cref="StartException">None of the nodes is on this machine, or several are.</exception>
     public NodeId NodeAmong(IReadOnlyDictionary<NodeId, NodeAddress> nodes)
     {
@@ -35,7 +37,9 @@ public sealed record Machine(
         };
     }
 
-    /// <summary>One of two names may lack the domain.</summary>
+    /// <summary>
+    /// Whether a host name or IP address refers to this machine. Names match even if one of them lacks the domain.
+    /// </summary>
     public bool IsHere(string host) => IPAddress.TryParse(host, out var address)
         ? Addresses.Contains(address) || IPAddress.IsLoopback(address)
         : host.Equals(Name, StringComparison.OrdinalIgnoreCase)

@@ -6,7 +6,7 @@ namespace OrleansKv.Hosting.Options;
 
 /// <summary>The settings with which a node is started.</summary>
 /// <param name="Data">The data folder.</param>
-/// <param name="LogLimit">In MiB; null: the node does not limit its log.</param>
+/// <param name="LogLimit">The size limit of the log file, in MiB; null for no limit.</param>
 public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Data, int? LogLimit = null)
 {
     /// <inheritdoc cref="NodeOptions.Restore"/>
@@ -42,7 +42,10 @@ public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Dat
     }
 }
 
-/// <summary>A node without credentials listens only on this machine, unless the operator says otherwise.</summary>
+/// <summary>
+/// Keeps a node without TLS, and so without authentication, from listening beyond loopback, unless the operator allows
+/// it.
+/// </summary>
 internal static class Exposure
 {
     /// <exception cref="StartException">Another machine could reach a port that asks for no credentials.</exception>

@@ -6,7 +6,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>Reads "nodes" of the cluster file: hosts, or nodes with their addresses.</summary>
+/// <summary>Parses the cluster file's "nodes": either a list of hosts, or named nodes with their addresses.</summary>
 internal static class NodeList
 {
     private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web)
@@ -32,7 +32,10 @@ internal static class NodeList
             : throw new StartException($"two nodes in {path} have the same peer address {shared.Key}");
     }
 
-    /// <summary>The option "redis" is for nodes without an address of their own, each on its own machine.</summary>
+    /// <summary>
+    /// Gives a node the common "redis" address, unless it has its own. A common address suits nodes that each run on
+    /// their own machine.
+    /// </summary>
     private static NodeAddress WithRedis(NodeAddress node, Settings given) =>
         given.Text("redis") is not { } common ? node
         : ListenAddress.TryParse(common, out _, out _) ? node with { Redis = node.Redis ?? common }

@@ -7,7 +7,7 @@ public static class NodeListeners
 {
     extension(NodeAddress node)
     {
-        /// <summary>Where other nodes reach it, without the port.</summary>
+        /// <summary>The host at which other nodes reach this node.</summary>
         public string PeerHost => new ListenAddress("peer", node.Peer).Host;
 
         public ListenAddress HttpListener => new("HTTP", node.Listen?.Http ?? node.Http);

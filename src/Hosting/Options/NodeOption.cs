@@ -7,20 +7,23 @@ using System.Text.Json.Nodes;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>What the value of an option is.</summary>
+/// <summary>The type of an option's value.</summary>
 public enum OptionKind
 {
     Text,
     Number,
     Switch,
 
-    /// <summary>Several texts; in a variable they are separated by commas.</summary>
+    /// <summary>A list of strings, separated by commas in an environment variable.</summary>
     List,
 
-    /// <summary>"nodes", in one of its forms; in a variable, hosts that are separated by commas.</summary>
+    /// <summary>
+    /// The "nodes" option: a list of hosts, or named nodes with addresses. An environment variable holds hosts
+    /// separated by commas.
+    /// </summary>
     Nodes,
 
-    /// <summary>A section that is checked later.</summary>
+    /// <summary>A JSON object whose members are validated elsewhere.</summary>
     Section,
 }
 
@@ -30,19 +33,23 @@ public enum OptionKind
 /// <param name="Default">The default, in words.</param>
 public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, string Default)
 {
-    /// <summary>The names of all environment variables begin with it.</summary>
+    /// <summary>The prefix of all environment variables that set options.</summary>
     public const string Prefix = "ORLEANSKV_";
 
-    /// <summary>On the command line, such as "--log-level"; null if it cannot be given there.</summary>
+    /// <summary>The command-line flag, such as "--log-level"; null if the option has none.</summary>
     public string? Flag { get; init; }
 
-    /// <summary>False: only the command line and the environment can have it.</summary>
+    /// <summary>
+    /// Whether the option may be set in the cluster file, and not only by a flag or an environment variable.
+    /// </summary>
     public bool IsInFile { get; init; } = true;
 
-    /// <summary>Its value is never shown, and a variable may name a file that has it.</summary>
+    /// <summary>
+    /// Whether the value is a secret. It is then never shown, and may be read from a file that a _FILE variable names.
+    /// </summary>
     public bool IsSecret { get; init; }
 
-    /// <summary>The only texts that are allowed; empty: all.</summary>
+    /// <summary>The allowed values of a text option; empty if any text is allowed.</summary>
     public IReadOnlyList<string> Words { get; init; } = [];
 
     /// <summary>The allowed range, if the option is a number.</summary>
@@ -51,11 +58,14 @@ public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, st
     /// <summary>The environment variable that the documentation names.</summary>
     public string Variable => Flag is null ? VariableOfName : Prefix + Flag[2..].Replace('-', '_').ToUpperInvariant();
 
-    /// <summary>A section and a name are separated by two underscores, as usual in .NET.</summary>
+    /// <summary>
+    /// The environment variable derived from the option's name. A section and a name are separated by two underscores,
+    /// as usual in .NET.
+    /// </summary>
     public string VariableOfName => Prefix + Name.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant();
 
-    /// <summary>The option that a property of a section stands for.</summary>
-    /// <param name="defaults">The section with its defaults.</param>
+    /// <summary>Creates the option for a property of an options class, from the property's attributes.</summary>
+    /// <param name="defaults">An instance of the options class with its default values.</param>
     public static NodeOption Of(string section, PropertyInfo property, object defaults)
     {
         var range = property.GetCustomAttribute<OptionRangeAttribute>();
@@ -83,7 +93,9 @@ public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, st
     public static string InUnits(double number, OptionRangeAttribute range) =>
         $"{OptionRangeAttribute.Text(number)} {range.Unit}";
 
-    /// <summary>The value in a variable or an argument, as it would be in the cluster file.</summary>
+    /// <summary>
+    /// Converts the text of an environment variable or argument to the JSON that the cluster file would have.
+    /// </summary>
     public JsonNode Parse(string text) => Kind switch
     {
         OptionKind.Number when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) =>

@@ -12,7 +12,7 @@ public sealed record NodeOptions(
     ReplicationTiming Timing,
     DiskOptions? Disk = null)
 {
-    /// <summary>Null: all ports are without TLS.</summary>
+    /// <summary>The node's TLS certificates; null if no port uses TLS.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
     /// <summary>The backup with which a new cluster begins; null: it begins empty.</summary>
@@ -28,7 +28,7 @@ public sealed record NodeOptions(
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>
     public string Names => string.Join(',', Nodes.Keys.Order());
 
-    /// <summary>What the replica needs to know.</summary>
+    /// <summary>The options for this node's replica, derived from these.</summary>
     public ReplicaOptions Replica => new(
         Node, Nodes.ToDictionary(node => node.Key, node => (node.Value.Http, node.Value.Peer)), Timing)
     {

@@ -4,13 +4,15 @@ namespace OrleansKv.Hosting.Options;
 
 /// <summary>All options of a node. docs/configuration.md has the same table.</summary>
 /// <remarks>
-/// A property that is added to a section is an option: in the cluster file, as a variable, and in 'kv config check'.
-/// Unknown names are errors; Microsoft.Extensions.Configuration would ignore them.
+/// A property that is added to a section's class automatically becomes an option: in the cluster file, as a variable,
+/// and in 'kv config check'. Unknown names are errors; Microsoft.Extensions.Configuration would ignore them.
 /// </remarks>
-/// <param name="limits">The defaults of "limits", which the HTTP interface defines; null: they are not checked.</param>
+/// <param name="limits">
+/// An object with the defaults of the "limits" section; null to leave that section unchecked.
+/// </param>
 public sealed class OptionTable(object? limits = null)
 {
-    /// <summary>Used if it exists and no other cluster file is named.</summary>
+    /// <summary>The path of the default cluster file. Used if it exists and no other cluster file is named.</summary>
     public const string DefaultConfig = "/etc/orleanskv/cluster.json";
 
     public const string DefaultData = "/var/lib/orleanskv";

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>The options in the cluster file. A node refuses those that it does not know.</summary>
+/// <summary>Reads the options in the cluster file, and reports unknown ones as errors.</summary>
 internal sealed class FileContent(OptionTable table, OptionProblems problems, string path)
 {
     private readonly Dictionary<string, Setting> _given = new(StringComparer.Ordinal);
@@ -52,7 +52,7 @@ internal sealed class FileContent(OptionTable table, OptionProblems problems, st
         }
     }
 
-    /// <summary>A number may be in quotes.</summary>
+    /// <summary>Converts a quoted number to a JSON number, if the option is numeric.</summary>
     private static JsonNode Number(NodeOption option, JsonNode value) =>
         option.Kind == OptionKind.Number && value.GetValueKind() == JsonValueKind.String
             ? option.Parse(value.GetValue<string>())
@@ -63,8 +63,8 @@ internal sealed class FileContent(OptionTable table, OptionProblems problems, st
 }
 
 /// <summary>
-/// The options in variables such as ORLEANSKV_DISK__QUOTAMIB; their names are not case-sensitive. A variable that is
-/// empty counts as absent. A secret may be in a file that ORLEANSKV_..._FILE names.
+/// Reads options from environment variables such as ORLEANSKV_DISK__QUOTAMIB; their names are not case-sensitive. A
+/// variable that is empty counts as absent. A secret may be in a file that ORLEANSKV_..._FILE names.
 /// </summary>
 internal sealed partial class EnvironmentVariables(OptionTable table, OptionProblems problems)
 {
@@ -106,8 +106,8 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
     }
 
     /// <summary>
-    /// Kubernetes adds these variables to every container if there is a service with the name orleanskv or
-    /// orleanskv-something.
+    /// Whether a variable is one that Kubernetes adds to every container for a service named orleanskv or
+    /// orleanskv-something, and so is not an option.
     /// </summary>
     private static bool IsOfService(string name, string text) =>
         ServiceHost().IsMatch(name) || (ServicePort().IsMatch(name) && text.Contains("://", StringComparison.Ordinal))
@@ -123,7 +123,9 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
     private static partial Regex ServicePart();
 }
 
-/// <summary>The options on the command line of a node: --data FOLDER, or --insecure alone.</summary>
+/// <summary>
+/// Parses a node's command line: flags with a value, such as --data FOLDER, and switches, such as --insecure.
+/// </summary>
 internal static class CommandLine
 {
     /// <exception cref="StartException">An argument is unknown, or has no value.</exception>
@@ -149,7 +151,7 @@ internal static class CommandLine
 /// <summary>Finds the name that was probably meant.</summary>
 internal static class Spelling
 {
-    /// <returns>The name that the fewest edits turn the word into.</returns>
+    /// <returns>The name with the smallest edit distance to the word.</returns>
     public static string Closest(string word, IEnumerable<string> names) =>
         names.MinBy(name => Edits(word.ToUpperInvariant(), name.ToUpperInvariant()))!;
 

@@ -28,16 +28,19 @@ public sealed class Settings
     /// <summary>The cluster file; null if there is none.</summary>
     public string? File { get; }
 
-    /// <summary>What is wrong with them, as far as it has been found.</summary>
+    /// <summary>The configuration errors found so far.</summary>
     public OptionProblems Problems { get; }
 
     /// <summary>The names of the options that were given.</summary>
     public IEnumerable<string> Names => _given.Keys;
 
-    /// <summary>Null if the option was not given, or not with a valid value.</summary>
+    /// <summary>The setting of an option; null if it was not given, or its value is invalid.</summary>
     public Setting? this[string name] => _given.GetValueOrDefault(name);
 
-    /// <exception cref="StartException">An argument is unknown; the others may not mean what they say.</exception>
+    /// <summary>Reads the options from the cluster file, the environment and the command line.</summary>
+    /// <exception cref="StartException">
+    /// An argument is unknown or lacks its value, so the rest of the command line cannot be trusted.
+    /// </exception>
     public static Settings Read(OptionTable table, string[] arguments, Machine machine)
     {
         var problems = new OptionProblems();
@@ -50,20 +53,22 @@ public sealed class Settings
         return new(file, problems, content, variables, flags);
     }
 
-    /// <summary>The cluster file alone.</summary>
+    /// <summary>Reads only the cluster file, without overrides from the environment or the command line.</summary>
     public static Settings Read(string file)
     {
         var problems = new OptionProblems();
         return new(file, problems, new FileContent(new OptionTable(), problems, file).Read());
     }
 
-    /// <returns>Null if the option was not given.</returns>
+    /// <returns>The option's text; null if the option was not given.</returns>
     internal string? Text(string name) => this[name]?.Value.GetValue<string>();
 
-    /// <summary>Where the value is, for messages; the name of the option if it has its default.</summary>
+    /// <summary>
+    /// Describes where an option was set, for error messages. Returns only its name if it was not set.
+    /// </summary>
     public string Where(string name) => this[name]?.Where ?? name;
 
-    /// <returns>Null if no option of the section was given.</returns>
+    /// <returns>The section's given options as a JSON object; null if there are none.</returns>
     internal JsonObject? Section(string name)
     {
         var prefix = name + ".";
@@ -75,7 +80,10 @@ public sealed class Settings
     /// <inheritdoc cref="Section(string)"/>
     internal T? Section<T>(string name) where T : class => Section(name)?.Deserialize<T>(Format);
 
-    /// <summary>"membership" is a word or a database; the higher layer decides which.</summary>
+    /// <summary>
+    /// Applies a layer of settings over the earlier ones. "membership" may be a single value or a section, and either
+    /// form replaces the other form from an earlier layer.
+    /// </summary>
     private void Add(Setting[] layer)
     {
         foreach (var setting in layer)
@@ -95,13 +103,15 @@ public sealed class Settings
 /// <param name="Source">The flag, the variable or the cluster file that has it.</param>
 public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
 {
-    /// <summary>True: the source is the cluster file.</summary>
+    /// <summary>Whether the value comes from the cluster file.</summary>
     public bool IsFromFile { get; init; }
 
-    /// <summary>For messages: what has the value.</summary>
+    /// <summary>
+    /// Where the value was set, for error messages: the flag, the variable, or the option's name and file.
+    /// </summary>
     public string Where => IsFromFile ? $"{Option.Name} in {Source}" : Source;
 
-    /// <summary>The value as people read it; never a secret.</summary>
+    /// <summary>The value formatted for display. A secret is masked.</summary>
     public string Shown => Option.IsSecret ? "(secret)" : Value.GetValueKind() switch
     {
         JsonValueKind.String => Value.GetValue<string>(),
@@ -109,7 +119,7 @@ public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
         _ => Value.ToJsonString(),
     };
 
-    /// <returns>Null if the option allows the value.</returns>
+    /// <returns>The error message; null if the option allows the value.</returns>
     public string? Problem()
     {
         if (Option.Allows(Value)) return null;
@@ -120,7 +130,7 @@ public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
     }
 }
 
-/// <summary>Collects what is wrong, so that an operator sees everything at the first attempt.</summary>
+/// <summary>Collects configuration errors, so that an operator sees all of them at the first attempt.</summary>
 public sealed class OptionProblems
 {
     private readonly List<string> _found = [];
@@ -129,7 +139,8 @@ public sealed class OptionProblems
 
     public void Add(string problem) => _found.Add(problem);
 
-    /// <returns>The default if the function finds a problem.</returns>
+    /// <summary>Runs a function, and collects its configuration errors instead of throwing them.</summary>
+    /// <returns>The function's result; the default value after an error.</returns>
     public T? Collect<T>(Func<T> read)
     {
         try

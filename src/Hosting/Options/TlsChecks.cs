@@ -2,13 +2,15 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>What a node demands of "tls" and of its certificates before it starts.</summary>
+/// <summary>Validates the "tls" settings and the certificates before a node starts.</summary>
 public static class TlsChecks
 {
-    /// <summary>Long enough that it cannot be guessed.</summary>
+    /// <summary>The minimum length of a configured first token, so that it cannot be guessed.</summary>
     private const int ShortestToken = 32;
 
-    /// <exception cref="StartException">The name is missing, or is not a name.</exception>
+    /// <exception cref="StartException">
+    /// The cluster name is missing or invalid, or the first token is invalid.
+    /// </exception>
     internal static ClusterTls Checked(this ClusterTls tls, Settings given)
     {
         if (!CertificateOwner.IsLabel(tls.Cluster))

@@ -7,33 +7,37 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// Marks silos dead whose processes have ended without leaving the table, when no other silo was left to evict them. A
-/// silo joins only when all active ones answer it.
+/// Marks crashed silos as dead in the membership table, for when no other silo was left to evict them. Orleans lets a
+/// new silo join only if all active ones answer it.
 /// </summary>
 internal static class DeadSilos
 {
     /// <summary>
-    /// The longest wait for a connection. If a loaded machine notices a refusal too late, a start of 30 s fails.
+    /// The timeout for probing a silo's port. It is generous, because missing a refused connection on a loaded machine
+    /// costs a failed join of 30 s.
     /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause between two checks of the heartbeats.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A silo writes a heartbeat every 5 s (<see cref="SiloFactory.DetectFailures"/>).</summary>
+    /// <summary>
+    /// How long a silo's heartbeat must stay unchanged to count as stopped. A silo writes a heartbeat every 5 s
+    /// (<see cref="SiloFactory.DetectFailures"/>).
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// An earlier silo of this node has ended, and so has any other at its address. They are marked immediately,
-    /// because nodes that start at the same time wait for each other's. Another silo has ended if its address refuses
-    /// connections and no heartbeat follows: a refusal alone may come from a firewall, or from a port that a container
-    /// does not publish. Heartbeats are compared with each other, not with a clock.
+    /// Marks ended silos as dead before this node's silo joins. Earlier silos with this node's name or address are
+    /// marked immediately, because they would block other nodes that are starting too. Any other silo is marked if it
+    /// refuses connections and its heartbeats have stopped: a refusal alone may come from a firewall or an unpublished
+    /// container port. Heartbeats are compared with each other, not with a clock.
     /// </summary>
     /// <param name="self">This node's address.</param>
     /// <param name="name">The name of this node's silos.</param>
     /// <param name="store">
-    /// In a copied store, and after a change of its ports, the table has silos at addresses that are not its own:
-    /// whoever answers there proves nothing.
+    /// Identifies this store's silos. After the store was copied or its ports were changed, the table lists silos at
+    /// foreign addresses, where an answer proves nothing.
     /// </param>
     public static async Task MarkAsync(
         IMembershipTable table, IPEndPoint self, string name, StoreSilos store, TimeProvider time,
@@ -52,8 +56,8 @@ internal static class DeadSilos
     }
 
     /// <summary>
-    /// After a silo failed to join: marks all whose heartbeats have stopped, whoever answers at their addresses. If
-    /// that is a later silo from another table, Orleans takes its rejections for signs of life and never evicts them.
+    /// Marks every silo whose heartbeats have stopped as dead, even if its address answers. Used after a failed join: a
+    /// newer silo from another table may have that address, and Orleans takes its rejections for signs of life.
     /// </summary>
     public static async Task MarkSilentAsync(IMembershipTable table, TimeProvider time, CancellationToken cancellation)
     {
@@ -62,8 +66,8 @@ internal static class DeadSilos
     }
 
     /// <summary>
-    /// Marks the silos of nodes that were removed. They cannot leave a table in the store themselves, and the silos
-    /// that remain may be too few to evict them.
+    /// Marks the silos of removed nodes as dead. They can no longer update a membership table that is kept in the
+    /// store, and the remaining silos may be too few to evict them.
     /// </summary>
     public static async Task MarkRemovedAsync(IMembershipTable table, NodeSet removed, CancellationToken cancellation)
     {
@@ -94,7 +98,7 @@ internal static class DeadSilos
         [.. (await table.ReadAllAsync(cancellation)).Members
             .Select(member => member.Item1).Where(silo => silo.Status != SiloStatus.Dead)];
 
-    /// <summary>Tries again if another silo has changed the table meanwhile.</summary>
+    /// <summary>Marks one silo as dead. Tries again if another silo has changed the table meanwhile.</summary>
     private static async Task MarkAsync(
         IMembershipTable table, SiloAddress silo, CancellationToken cancellation)
     {

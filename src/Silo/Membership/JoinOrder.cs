@@ -5,18 +5,18 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// Silos that start together join in the order of their nodes' names. Orleans pauses for two to four seconds after a
-/// lost compare-and-set of the table, and longer after each further one.
+/// Makes silos that start together join in the order of their nodes' names. Orleans pauses for two to four seconds
+/// after a lost compare-and-set of the table, and longer after each further one.
 /// </summary>
 /// <remarks>It only saves time: a silo that has waited as long as Orleans would pause joins anyway.</remarks>
-/// <param name="running">The nodes that this one reaches.</param>
+/// <param name="running">Returns the voters that this node can reach.</param>
 internal sealed class JoinOrder(NodeId self, Func<NodeSet> running, IMembershipTable table, TimeProvider time)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Orleans inserts the silo's row in the next stage.</summary>
+    /// <summary>Schedules the wait for the startup stage just before Orleans inserts the silo's row.</summary>
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(JoinOrder), ServiceLifecycleStage.AfterRuntimeGrainServices - 1, WaitAsync);
 

@@ -1,8 +1,8 @@
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// The SQL of Orleans' AdoNet membership: the keys, parameters and columns are its contract, the statements work on
-/// SQLite and PostgreSQL. Every change of a row increments the table's version in the same atomic step, or does
+/// The SQL for Orleans' ADO.NET membership on SQLite and PostgreSQL. Orleans dictates the query keys, parameters and
+/// columns. Inserting a silo or changing its status increments the table's version in the same atomic step, or does
 /// nothing.
 /// </summary>
 internal static class MembershipQueries
@@ -10,7 +10,10 @@ internal static class MembershipQueries
     private const string OneSilo =
         "DeploymentId = @DeploymentId AND Address = @Address AND Port = @Port AND Generation = @Generation";
 
-    /// <summary>Orleans reads the version as an Int32, so it must not exceed one.</summary>
+    /// <summary>
+    /// The SQL condition that the table has the expected version, and that the next version still fits the Int32 in
+    /// which Orleans reads it.
+    /// </summary>
     private const string IsVersion =
         "DeploymentId = @DeploymentId AND Version = @Version AND Version < 2147483647";
 
@@ -34,7 +37,10 @@ internal static class MembershipQueries
             LEFT JOIN OrleansMembershipTable m ON m.DeploymentId = v.DeploymentId
         """;
 
-    /// <summary>Orleans works without this query, and uses it in every cluster of a database that has it.</summary>
+    /// <summary>
+    /// The key of the one optional query. Once it is in a database, Orleans uses it for every cluster there, so it is
+    /// added only to a new schema.
+    /// </summary>
     public const string Optional = "CleanupDefunctSiloEntryKey";
 
     public static readonly string[] TableNames =
@@ -69,24 +75,26 @@ internal static class MembershipQueries
             Silos varchar(8000) NOT NULL);
         """;
 
-    /// <summary>The table that says to which store the others belong. Orleans does not know it.</summary>
+    /// <summary>
+    /// The name of the table that records which store owns the membership tables. Orleans does not use it.
+    /// </summary>
     public const string Owner = "OrleansKvOwner";
 
     public const string ReadOwner = $"SELECT ClusterId, Silos FROM {Owner} WHERE DeploymentId = @DeploymentId";
 
-    /// <summary>Does nothing if there is one.</summary>
+    /// <summary>Records the owner of the membership tables, unless there already is one.</summary>
     public const string InsertOwner = $"""
         INSERT INTO {Owner} (DeploymentId, ClusterId, Silos) VALUES (@DeploymentId, @ClusterId, @Silos)
             ON CONFLICT DO NOTHING
         """;
 
-    /// <summary>Does nothing if there is another one than before.</summary>
+    /// <summary>Replaces the owner of the membership tables, unless it has changed since it was read.</summary>
     public const string ReplaceOwner = $"""
         UPDATE {Owner} SET ClusterId = @ClusterId, Silos = @Silos
             WHERE DeploymentId = @DeploymentId AND ClusterId = @OldClusterId AND Silos = @OldSilos
         """;
 
-    /// <summary>The version of the table; no result if the silo has no row in it.</summary>
+    /// <summary>Selects the membership table's version; no result if the silo has no row in it.</summary>
     public const string VersionWithSilo = $"""
         SELECT Version FROM OrleansMembershipVersionTable
         WHERE DeploymentId = @DeploymentId AND EXISTS (SELECT 1 FROM OrleansMembershipTable WHERE {OneSilo})

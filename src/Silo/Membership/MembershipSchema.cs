@@ -17,7 +17,7 @@ public static class MembershipSchema
 
     private const string MayCreate = "SELECT 'yes' WHERE has_schema_privilege(current_schema(), 'CREATE')";
 
-    /// <summary>Validates the options without connecting to the database. "quorum" needs none.</summary>
+    /// <summary>Validates the options without connecting to the database. "quorum" needs no database.</summary>
     /// <exception cref="StartException">
     /// The invariant or the connection string is missing or wrong.
     /// </exception>
@@ -26,7 +26,10 @@ public static class MembershipSchema
         if (options != MembershipOptions.Quorum) CheckDatabase(options);
     }
 
-    /// <summary>A method of its own, so that a node without a database does not load the drivers.</summary>
+    /// <summary>
+    /// Validates the database options. It is a method of its own, so that a node without a database does not load the
+    /// drivers.
+    /// </summary>
     private static void CheckDatabase(MembershipOptions options)
     {
         if (options.Invariant is not (Sqlite or PostgreSql))
@@ -93,7 +96,7 @@ public static class MembershipSchema
     /// <summary>The error in one line: PostgreSQL adds positions and details in further lines.</summary>
     internal static string Describe(Exception e) => e.Message.Split('\n')[0].TrimEnd('\r', '.');
 
-    /// <summary>The database as people know it; without credentials.</summary>
+    /// <summary>The database's name for messages, without credentials.</summary>
     public static string NameOf(MembershipOptions options)
     {
         if (options.Invariant == Sqlite) return Server(options)!;
@@ -101,7 +104,7 @@ public static class MembershipSchema
         return $"the database {database.Database ?? database.Username} at {database.Host}:{database.Port}";
     }
 
-    /// <summary>Pooled connections keep a file open that was deleted or replaced since.</summary>
+    /// <summary>Closes pooled SQLite connections, which would keep a deleted or replaced file open.</summary>
     internal static void CloseConnections(MembershipOptions options)
     {
         if (options.Invariant != Sqlite) return;
@@ -207,7 +210,7 @@ public static class MembershipSchema
 /// <summary>SQLite's result codes: https://www.sqlite.org/rescode.html</summary>
 internal static class SqliteCode
 {
-    /// <summary>Among others: there is no such table.</summary>
+    /// <summary>SQLite's generic error, which includes "no such table".</summary>
     public const int Error = 1;
     public const int ReadOnly = 8;
     public const int IoError = 10;

@@ -6,7 +6,9 @@ using Orleans.Runtime;
 
 namespace OrleansKv.Silo.Membership;
 
-/// <summary>The name and the addresses of this node's silo, with a generation that no wrong clock can spoil.</summary>
+/// <summary>
+/// The name and the addresses of this node's silo, with a generation that increases even if the clock is wrong.
+/// </summary>
 /// <remarks>
 /// Orleans takes a silo for dead if its address has had a higher generation. Its own generations are the seconds since
 /// 2022, so they fall when a clock is corrected, and overflow in 2090.

@@ -9,12 +9,12 @@ using OrleansKv.Hosting.Options;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// The silos of this store are those at the addresses in its cluster file. Neither the names of silos nor the id of the
-/// cluster tell: a copy of a cluster has the same ones.
+/// Recognizes this store's silos by the addresses in its cluster file. Silo names and the cluster id are not enough,
+/// because a copy of a cluster has the same ones.
 /// </summary>
 /// <remarks>
-/// A host name is resolved when a silo is met at an address that is not known for it, since a node may move to another
-/// IP address under its name. While it cannot be resolved, its port decides.
+/// A host name is resolved again when its silo appears at an unknown IP address, since the node may have moved. While
+/// the name cannot be resolved, only the port is compared.
 /// </remarks>
 internal sealed class StoreSilos : IStoreSilos
 {
@@ -28,7 +28,7 @@ internal sealed class StoreSilos : IStoreSilos
     private int _version;
     private int _isLooking;
 
-    /// <param name="resolve">Resolves a host name; null: as the system does.</param>
+    /// <param name="resolve">Resolves a host name; null to use DNS.</param>
     public StoreSilos(NodeOptions options, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
     {
         (_time, _resolve) = (time, resolve ?? Dns.GetHostAddressesAsync);
@@ -37,10 +37,10 @@ internal sealed class StoreSilos : IStoreSilos
 
     public int Version => Volatile.Read(ref _version);
 
-    /// <summary>The addresses of all nodes, by which people recognize the cluster.</summary>
+    /// <summary>The silo addresses of all nodes as one string, which identifies the cluster to an operator.</summary>
     public string Text => string.Join(", ", _addresses.OrderBy(node => node.Key).Select(node => node.Value.Text));
 
-    /// <summary>The cluster file has changed.</summary>
+    /// <summary>Replaces the silo addresses after the cluster file has changed.</summary>
     public void Update(IReadOnlyDictionary<NodeId, NodeAddress> nodes)
     {
         _addresses = nodes.Where(node => node.Value.Silo is not null)

@@ -7,13 +7,13 @@ using OrleansKv.Hosting.Options;
 namespace OrleansKv.Silo.Membership;
 
 /// <summary>
-/// The claim of a store to a membership table in a database. All clusters have the same name in Orleans, so the silos
-/// of two stores in one table would form one cluster. The first store wins; the silos of another one do not start.
+/// Claims a database's membership table for one store. All clusters have the same name in Orleans, so the silos of two
+/// stores in one table would form one cluster. The first store wins; the silos of another one do not start.
 /// </summary>
 /// <remarks>
 /// A store that was recovered has a new cluster id at the same addresses, and one whose addresses were changed has the
-/// old id at new ones. It takes the table over unless silos of the other one live: then it is a copy. If the
-/// account may not create the table of the claim, only the living silos of a store keep another one out.
+/// old id at new ones. Either takes the table over, unless the recorded owner still has live silos, in which case it is
+/// a copy. If the database account may not create the owner table, only a store's live silos keep other stores out.
 /// </remarks>
 /// <param name="table">The membership table, as Orleans uses it.</param>
 /// <param name="cluster">The id of the cluster whose store this is.</param>
@@ -43,8 +43,8 @@ internal sealed class TableClaim(
     }
 
     /// <summary>
-    /// Called when the silo of this node is in the table: a copy of the store that took the table over before did not
-    /// see it, and one that tries to later does.
+    /// Checks ownership again after this node's silo has joined. A copy of the store may have taken the table over
+    /// before the silo was visible; any later attempt sees the silo and is refused.
     /// </summary>
     /// <inheritdoc cref="TakeAsync"/>
     public async Task ConfirmAsync(CancellationToken cancellation)
@@ -56,7 +56,10 @@ internal sealed class TableClaim(
         if (others.Length > 0) throw Refusal(owner, others);
     }
 
-    /// <summary>An owner at the same addresses has the same silos as this store, by name and address.</summary>
+    /// <summary>
+    /// Whether a silo belongs to another store. If the table's owner has another cluster id, all its silos do, even
+    /// those with this store's names and addresses.
+    /// </summary>
     private bool IsOther(MembershipEntry silo, TableOwner? owner) =>
         (owner is not null && owner.ClusterId != _self.ClusterId) || !silos.Contains(silo);
 
@@ -83,7 +86,8 @@ internal sealed class TableClaim(
         return await reader.ReadAsync(cancellation) ? new(reader.GetString(0), reader.GetString(1)) : null;
     }
 
-    /// <returns>False if another store has written since.</returns>
+    /// <summary>Records this store as the table's owner, by compare-and-set.</summary>
+    /// <returns>False if the owner has changed since it was read.</returns>
     private async Task<bool> TryWriteAsync(TableOwner? before, CancellationToken cancellation)
     {
         await using var connection = await MembershipSchema.OpenAsync(membership);
@@ -109,6 +113,7 @@ internal sealed class TableClaim(
     }
 }
 
+/// <summary>The store that owns a membership table.</summary>
 /// <param name="Silos">The addresses of its silos, as its cluster file has them.</param>
 internal sealed record TableOwner(string ClusterId, string Silos);
 

@@ -19,7 +19,8 @@ internal sealed class TableWatch(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <returns>When the table is lost: the reason, for the log.</returns>
+    /// <summary>Polls until the table is lost.</summary>
+    /// <returns>The reason, for the log.</returns>
     public async Task<string> UntilLostAsync(TimeProvider time, CancellationToken cancellation)
     {
         do await Task.Delay(Pause, time, cancellation);
@@ -27,7 +28,10 @@ internal sealed class TableWatch(
         return $"the membership table in {MembershipSchema.NameOf(membership)} was deleted, damaged or replaced";
     }
 
-    /// <returns>False also while the database does not answer: it may come back unchanged.</returns>
+    /// <returns>
+    /// Whether the table is gone, damaged, rolled back, or lacks this silo. False while the database does not answer,
+    /// since it may come back unchanged.
+    /// </returns>
     public async Task<bool> IsLostAsync(CancellationToken cancellation)
     {
         var newest = seen(); // first, because the table is written before any silo sees a version
@@ -63,7 +67,10 @@ internal sealed class TableWatch(
         _ => false,
     };
 
-    /// <summary>A pooled connection would outlast a replaced file or a changed password. No file is created.</summary>
+    /// <summary>
+    /// Creates a connection outside the pool, because a pooled one would not notice a replaced file or a changed
+    /// password. It never creates a SQLite file.
+    /// </summary>
     private DbConnection Connection() => membership.Invariant == MembershipSchema.Sqlite
         ? new SqliteConnection(new SqliteConnectionStringBuilder(membership.ConnectionString)
         {

@@ -9,13 +9,17 @@ internal sealed class VoterWatch(NodeId self, IMembershipTable table, Func<Quoru
 {
     private const int Pause = 500; // milliseconds
 
-    /// <summary>During a change: Orleans clients use the gateway of a removed node until its silo knows.</summary>
+    /// <summary>
+    /// The polling interval, in milliseconds, while the voters are changing. It is short, because Orleans clients keep
+    /// using a removed node's gateway until its silo notices.
+    /// </summary>
     private const int ChangePause = 50;
 
-    /// <returns>When this node has been removed.</returns>
+    /// <returns>A task that completes when this node has been removed.</returns>
     public async Task UntilRemovedAsync(TimeProvider time, CancellationToken cancellation)
     {
-        // Only nodes that were seen to leave: another name may be that of a new node, which this one has yet to learn.
+        // Mark only nodes that were seen to leave: another name may be that of a new node, which this one has yet to
+        // learn.
         var seen = quorum().Members;
         while (quorum() is { Members: var now, IsJoint: var isChanging } && now.Contains(self))
         {

@@ -8,8 +8,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo.Recovery;
 
 /// <summary>
-/// The node program as 'kv recover' runs it: writes what the data folder of a stopped node holds to a backup file. It
-/// changes nothing in the folder, and the file gets its name when it is complete, so it can be repeated at any time.
+/// Implements 'kv recover': exports a stopped node's data folder to a backup file. It changes nothing in the folder,
+/// and the file gets its name only when it is complete, so it is safe to repeat.
 /// </summary>
 internal static class FolderRecovery
 {
@@ -19,8 +19,8 @@ internal static class FolderRecovery
     private const int PartBytes = 1 << 20;
 
     /// <summary>
-    /// Clients may know revisions that only the lost disks had. The new cluster continues this far above all that this
-    /// disk has, so that none of them is given again.
+    /// How far above this disk's highest revision the recovered cluster continues. Clients may have seen revisions that
+    /// only the lost disks had, and those must not be reused.
     /// </summary>
     private const long RevisionGap = 1_000_000;
 

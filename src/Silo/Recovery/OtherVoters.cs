@@ -10,19 +10,23 @@ using OrleansKv.Storage;
 namespace OrleansKv.Silo.Recovery;
 
 /// <summary>
-/// Refuses a recovery while another node of the cluster runs on a disk that has a vote: with it, nothing may be lost.
+/// Refuses a recovery while another voter of the cluster is running. A recovery from one disk may lose writes that the
+/// other voter still has.
 /// </summary>
 internal static class OtherVoters
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
-    /// <exception cref="StartException">Such a node answers, or the cluster file names other nodes.</exception>
+    /// <exception cref="StartException">
+    /// Another voter may be running, or the cluster file does not list all voters.
+    /// </exception>
     public static async Task RefuseAsync(
         ClusterSettings cluster, string folder, StoreSalvage store, CancellationToken stop)
     {
         var mine = store.Found;
         var names = NodeSet.Of(cluster.Nodes.Keys);
-        // A folder that the file still lists must have the addresses of its voters there, so that they can be asked.
+        // If the cluster file still lists this folder's node, it must list all its voters too, so that they can be
+        // asked.
         if (mine?.Configuration is { } configuration && Warning(cluster, store) is null
             && !((configuration.Current | configuration.Target) - names).IsEmpty)
             throw new StartException(
@@ -47,7 +51,9 @@ internal static class OtherVoters
     public static bool IsRemoved(StoreSalvage store) =>
         store.Found is { Configuration: { } configuration } found && configuration.Find(found.Identity.Node) is null;
 
-    /// <returns>Null unless the node of the folder was removed, or may have been while it was down.</returns>
+    /// <returns>
+    /// A warning if the folder's node was removed, or may have been while it was down; otherwise null.
+    /// </returns>
     public static string? Warning(ClusterSettings cluster, StoreSalvage store)
     {
         const string Advice = "its folder lacks everything written since. Prefer the folder of a voter, or a backup.";
@@ -59,8 +65,9 @@ internal static class OtherVoters
     }
 
     /// <summary>
-    /// A node that has reached no majority yet does not show itself as a voter, so only the code of its problem tells
-    /// that its disk is lost or new. With any other code, even an unknown one, it may vote.
+    /// Whether a node may be a voter of the cluster, judging by its status. A node that has not reached a majority does
+    /// not report itself as a voter, so only its problem code reveals a lost or new disk. With any other code, even an
+    /// unknown one, it may vote.
     /// </summary>
     internal static bool MayVote(ClusterStatus? status, Guid? cluster)
     {
@@ -69,8 +76,8 @@ internal static class OtherVoters
         return status.ProblemCode is not (ProblemCodes.NoVote or ProblemCodes.Filling);
     }
 
-    /// <returns>Null when nothing accepts connections at the address of the node.</returns>
-    /// <exception cref="StartException">Something does, but does not say whether it has a vote.</exception>
+    /// <returns>The node's status; null if nothing accepts connections at its address.</returns>
+    /// <exception cref="StartException">The address accepts connections, but returns no status.</exception>
     private static async Task<ClusterStatus?> AskAsync(ClusterSettings cluster, NodeId node, CancellationToken stop)
     {
         var address = cluster.Nodes[node].Http;
@@ -108,7 +115,10 @@ internal static class OtherVoters
         }
     }
 
-    /// <summary>With TLS, it shows the certificate of any node whose key is here.</summary>
+    /// <summary>
+    /// Creates the HTTP handler for asking a node. With TLS, it presents the certificate of any node whose private key
+    /// is on this machine.
+    /// </summary>
     private static SocketsHttpHandler Handler(ClusterSettings cluster, NodeId node)
     {
         var handler = new SocketsHttpHandler { UseProxy = false };

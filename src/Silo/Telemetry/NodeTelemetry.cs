@@ -22,22 +22,26 @@ namespace OrleansKv.Silo.Telemetry;
 /// </summary>
 internal sealed class NodeTelemetry : IMetricsText, IDisposable
 {
-    /// <summary>The standard variable that turns all of this off.</summary>
+    /// <summary>The standard environment variable that turns off metrics and traces.</summary>
     private const string Disabled = "OTEL_SDK_DISABLED";
 
-    /// <summary>Series of one metric. Ours have a few dozen; memory for all is taken at the first.</summary>
+    /// <summary>
+    /// The maximum number of time series for one metric. Ours have a few dozen, and memory for the maximum is allocated
+    /// up front.
+    /// </summary>
     private const int MaxSeries = 200;
 
     /// <summary>
-    /// How long the last metrics and spans may take when the node stops, in milliseconds. By default a collector that
-    /// does not answer would delay the end of the process until it is killed.
+    /// How long exporting the last metrics and spans may take when the node stops, in milliseconds. By default a
+    /// collector that does not answer would delay the end of the process until it is killed.
     /// </summary>
     private const int FarewellTimeout = 1000;
 
     private const string OrleansMeter = "Microsoft.Orleans";
 
     /// <summary>
-    /// What is worth its cost. Orleans counts every message of a grain with tags while its other instruments are used.
+    /// The Orleans instruments that are collected. Enabling the others would make Orleans count and tag every grain
+    /// message, which costs too much.
     /// </summary>
     private static readonly FrozenSet<string> OfOrleans = FrozenSet.Create(
         "orleans-catalog-activations", "orleans-catalog-activation-created", "orleans-catalog-activation-destroyed",
@@ -72,16 +76,17 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
     }
 
     /// <summary>
-    /// Every cluster has a node A, but no two have a disk of the same id. Unlike an id of the process, that of the disk
-    /// stays the same when the node restarts.
+    /// Sets the OpenTelemetry resource attributes. The instance id is the disk's id: unlike a node name it is unique
+    /// across clusters, and unlike a process id it survives restarts.
     /// </summary>
     internal static void Describe(ResourceBuilder resource, StoreIdentity disk, string version) => resource
         .AddService("orleanskv", serviceVersion: version, serviceInstanceId: disk.DiskId.ToString())
         .AddAttributes([new("orleanskv.node.name", disk.Node.ToString())])
         .AddEnvironmentVariableDetector();
 
-    /// <param name="services">The services of the API, which answers with the metrics.</param>
-    /// <returns>Null if it is turned off.</returns>
+    /// <summary>Starts collecting telemetry.</summary>
+    /// <param name="services">The services of the HTTP API, to which the source for /_/metrics is added.</param>
+    /// <returns>Null if telemetry is turned off.</returns>
     public static NodeTelemetry? Start(IServiceCollection services, StoreIdentity disk, string version)
     {
         if (bool.TryParse(Environment.GetEnvironmentVariable(Disabled), out var isOff) && isOff) return null;
@@ -91,7 +96,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         return telemetry;
     }
 
-    /// <summary>Called before the node starts.</summary>
+    /// <summary>Registers the node's metrics. Must be called before the node starts.</summary>
     public void Measure(ReplicaHost host, IClusterView view, IServiceProvider services, RefusedCommands? refused = null)
     {
         var meters = services.GetRequiredService<IMeterFactory>();
@@ -118,7 +123,8 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         _ => new() { CardinalityLimit = MaxSeries },
     };
 
-    /// <param name="signal">As in the names of the variables.</param>
+    /// <summary>Whether an OTLP endpoint is configured for a signal.</summary>
+    /// <param name="signal">"METRICS" or "TRACES", as in the names of the environment variables.</param>
     private static bool HasCollector(string signal) =>
         !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))
         || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT"));

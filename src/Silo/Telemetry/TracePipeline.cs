@@ -9,15 +9,18 @@ using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Silo.Telemetry;
 
-/// <summary>Which spans of a node are collected.</summary>
+/// <summary>Configures which spans of a node are collected.</summary>
 internal static class TracePipeline
 {
     private const string SamplerVariable = "OTEL_TRACES_SAMPLER";
 
-    /// <summary>The share of the requests without a trace of their client that begin one.</summary>
+    /// <summary>The fraction of requests that are sampled if their client sends no trace context.</summary>
     private const double OfUntraced = 0.01;
 
-    /// <summary>A request is sampled if its client's trace is. The standard variable can say otherwise.</summary>
+    /// <summary>
+    /// Adds the node's trace sources. By default a request is sampled if its client's trace is; OTEL_TRACES_SAMPLER
+    /// overrides that.
+    /// </summary>
     public static TracerProviderBuilder AddNode(this TracerProviderBuilder traces)
     {
         traces.AddSource(NodeTraces.SourceName, "Microsoft.AspNetCore");
@@ -28,13 +31,14 @@ internal static class TracePipeline
 }
 
 /// <summary>
-/// Names the framework's span of a request by OpenTelemetry's conventions for HTTP servers. It has no path, because
-/// that is the key.
+/// Names the framework's span of a request by OpenTelemetry's conventions for HTTP servers. The path is left out,
+/// because it would reveal the key.
 /// </summary>
 internal sealed class HttpSpans : IStartupFilter
 {
     /// <summary>
-    /// The HTTP methods of the conventions. Any other word that clients send would be one more name of spans.
+    /// The HTTP methods that OpenTelemetry's conventions know. Others get a generic name, so that clients cannot create
+    /// unlimited span names.
     /// </summary>
     private static readonly FrozenSet<string> Methods = FrozenSet.Create(
         "CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE");
