@@ -10,8 +10,8 @@ using OrleansKv.Client;
 namespace OrleansKv.AspNetCore;
 
 /// <summary>
-/// The elements of Data Protection, one in each key. It names them by their hash, so instances that start together
-/// overwrite nothing, and reads them under any name, such as that of the file they were copied from.
+/// Stores the Data Protection key ring, one XML element per key. New elements are named by their hash, so instances
+/// that start together overwrite nothing. Other names, such as those of copied key files, are read too.
 /// </summary>
 internal sealed partial class KeyRing(IKeyValueClient client, string prefix, ILogger logger) : IXmlRepository
 {
@@ -38,7 +38,8 @@ internal sealed partial class KeyRing(IKeyValueClient client, string prefix, ILo
             && !rings.Any(ring => entry.Key.StartsWith(ring, StringComparison.Ordinal)));
         foreach (var stray in strays)
         {
-            // It may have been copied there for another application. Without a key of our own, it was meant for us.
+            // A key in a nested folder may belong to another application. But if our ring is empty, it was probably
+            // meant for us, so fail instead of ignoring it.
             var reason = $"it is in a folder below the prefix '{prefix}'. Store it directly under the prefix, or give "
                 + "each application a prefix that is not the beginning of another";
             if (elements.Count == 0 && LooksLikeElement(stray))
@@ -48,7 +49,9 @@ internal sealed partial class KeyRing(IKeyValueClient client, string prefix, ILo
         return elements;
     }
 
-    /// <summary>Data Protection rejects a ring that has a key twice, as after a file was copied twice.</summary>
+    /// <summary>
+    /// Parses the entries and drops duplicate keys, as from a file copied twice. Data Protection would reject the ring.
+    /// </summary>
     private List<XElement> Distinct(IEnumerable<KeyEntry> entries)
     {
         var elements = new List<XElement>();
@@ -65,13 +68,16 @@ internal sealed partial class KeyRing(IKeyValueClient client, string prefix, ILo
         return elements;
     }
 
-    /// <summary>A damaged element is not skipped: it may be the revocation of a key.</summary>
+    /// <summary>
+    /// Parses an entry as XML. Throws for a damaged element instead of skipping it, since it may revoke a key.
+    /// </summary>
     /// <returns>Null for other data, such as a note.</returns>
     private XElement? Parse(KeyEntry entry)
     {
         try
         {
-            // By its byte order mark, not by its declaration: a shell converts a file without changing that.
+            // Detect the encoding by the byte order mark: a shell may convert a file without updating its XML
+            // declaration.
             using var text = new StreamReader(new MemoryStream(entry.Value!.Bytes.ToArray()));
             return XElement.Load(text);
         }
@@ -93,7 +99,9 @@ internal sealed partial class KeyRing(IKeyValueClient client, string prefix, ILo
 
     private bool IsOfLongerPrefix(KeyEntry entry) => LongerPrefixAndHash().IsMatch(NameOf(entry));
 
-    /// <summary>False for "rings/shopAdmin/k" if the prefix is "rings/shop".</summary>
+    /// <summary>
+    /// Whether the key is inside the prefix's folder. False for "rings/shopAdmin/k" with the prefix "rings/shop".
+    /// </summary>
     private bool IsBelow(KeyEntry entry) => prefix.EndsWith('/') || NameOf(entry).StartsWith('/');
 
     private bool LooksLikeElement(KeyEntry entry) =>

@@ -17,7 +17,9 @@ public static class OrleansKvOutputCache
     /// AddOutputCache too. Like the distributed cache, it fails fast while the store is unavailable. A response of more
     /// than 1 MiB is not cached.
     /// </summary>
-    /// <param name="configure">The key prefix is "output/" by default; the sliding slack has no effect.</param>
+    /// <param name="configure">
+    /// Sets the options. KeyPrefix defaults to "output/"; the slack for sliding expiration has no effect.
+    /// </param>
     public static IServiceCollection AddOrleansKvOutputCache(
         this IServiceCollection services, Action<OrleansKvCacheOptions>? configure = null)
     {
@@ -33,14 +35,14 @@ public static class OrleansKvOutputCache
     }
 
     /// <summary>
-    /// A response is "responses/HASH", and each of its tags an empty key "tags/HASH OF TAG/HASH". The keys of the tags
-    /// are written first, expire later and are never deleted, so an eviction finds every response that was stored.
+    /// Stores a response under "responses/HASH", and each of its tags as an empty key "tags/HASH OF TAG/HASH". Tag keys
+    /// are written first, expire later and are never deleted, so an eviction finds every stored response.
     /// </summary>
     private sealed class Store(IKeyValueClient client, OrleansKvCache cache, string prefix) : IOutputCacheStore
     {
         private const string Responses = "responses/";
 
-        /// <summary>Deletes in one batch.</summary>
+        /// <summary>The most deletes in one batch.</summary>
         private const int Chunk = 250;
 
         /// <summary>How much longer a tag lives than its response: more than the longest deadline of a write.</summary>
@@ -68,7 +70,10 @@ public static class OrleansKvOutputCache
             await cache.SetAsync(Responses + hash, value, For(TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
         }
 
-        /// <summary>With the deadline of the client, not that of the cache: an eviction must not be dropped.</summary>
+        /// <summary>
+        /// Deletes all responses with a tag. Uses the client's deadline, not the cache's short one, because an eviction
+        /// must not be dropped.
+        /// </summary>
         public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken)
         {
             var tagged = prefix + Tagged(tag);
@@ -89,7 +94,9 @@ public static class OrleansKvOutputCache
 
         private static string Tagged(string tag) => $"tags/{Hash(tag)}/";
 
-        /// <summary>Keys and tags are any text of any length, and may contain secrets from a query.</summary>
+        /// <summary>
+        /// Hashes a cache key or tag, which may be of any length and may contain secrets from a query string.
+        /// </summary>
         private static string Hash(string text)
         {
             ArgumentNullException.ThrowIfNull(text);

@@ -6,10 +6,12 @@ using OrleansKv.Embedded;
 
 namespace Aspire.Hosting;
 
-/// <summary>OrleansKv in the application model of Aspire.</summary>
+/// <summary>Extension methods that add OrleansKv to an Aspire AppHost.</summary>
 public static class OrleansKvResources
 {
-    /// <summary>Without it, Aspire names a provider after the type of its resource.</summary>
+    /// <summary>
+    /// The Orleans provider type to configure. By default, Aspire would derive it from the resource's class name.
+    /// </summary>
     private const string ProviderType = "OrleansKv";
 
     /// <summary>
@@ -17,7 +19,9 @@ public static class OrleansKvResources
     /// it is a connection string of this name instead.
     /// </summary>
     /// <param name="port">The port of the HTTP API and the console. Null: a free one.</param>
-    /// <param name="dataFolder">Relative to the folder of the AppHost. Null: the name, followed by "-data".</param>
+    /// <param name="dataFolder">
+    /// The node's data folder, relative to the AppHost's folder. Default: the name, followed by "-data".
+    /// </param>
     public static IResourceBuilder<IResourceWithConnectionString> AddOrleansKv(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null,
         string? dataFolder = null)
@@ -28,7 +32,8 @@ public static class OrleansKvResources
             return builder.AddConnectionString(name).WithOrleansProviderType(ProviderType);
         var folder = Path.GetFullPath(dataFolder ?? $"{name}-data", builder.AppHostDirectory);
         var store = new Store(name, folder, port ?? FreePort.Find());
-        // Stopping silos write last states: the AppHost waits for them, and only then its container closes the node.
+        // Make the AppHost wait for its silos to exit before it disposes the node, so that grains can save their
+        // states.
         builder.Configuration["DcpPublisher:WaitForResourceCleanup"] ??= "true";
         builder.Services.AddKeyedSingleton(store, (_, _) => store);
         builder.Eventing.Subscribe<BeforeStartEvent>((e, cancellation) => e.Services
@@ -36,7 +41,7 @@ public static class OrleansKvResources
             .StartAsync(e.Services.GetRequiredService<ILoggerFactory>(), cancellation));
         builder.Eventing.Subscribe<BeforeStartEvent>((e, _) =>
         {
-            // With arguments for its runtime, a container may be in the network of the host.
+            // Skip containers with runtime arguments: they may use the host's network, and so reach the node.
             foreach (var container in e.Model.GetContainerResources())
                 if (!container.HasAnnotationOfType<ContainerRuntimeArgsCallbackAnnotation>())
                     container.Annotations.Add(new EnvironmentCallbackAnnotation(store.RefuseContainer));
@@ -54,8 +59,13 @@ public static class OrleansKvResources
     }
 
     /// <summary>Gives the silos clustering, reminders, the default grain storage and the default directory.</summary>
-    /// <param name="store">From AddOrleansKv, or from AddConnectionString for a store that runs elsewhere.</param>
-    /// <param name="serviceId">The data is kept under it. Aspire's own is random, and would hide the data.</param>
+    /// <param name="store">
+    /// The result of AddOrleansKv, or of AddConnectionString for a store that runs elsewhere.
+    /// </param>
+    /// <param name="serviceId">
+    /// A stable Orleans service id, under which the data is kept. With Aspire's random default, silos would not find
+    /// their earlier data.
+    /// </param>
     public static OrleansService WithOrleansKv(
         this OrleansService orleans, IResourceBuilder<IResourceWithConnectionString> store, string serviceId)
     {
@@ -76,7 +86,9 @@ public static class OrleansKvResources
 
         public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{Address}");
 
-        /// <summary>In a container, 127.0.0.1 is the container itself.</summary>
+        /// <summary>
+        /// Throws if a container references this store. It could not connect, since 127.0.0.1 is the container itself.
+        /// </summary>
         public void RefuseContainer(EnvironmentCallbackContext context)
         {
             if (context.EnvironmentVariables.Values.OfType<ConnectionStringReference>().Any(to => to.Resource == this))

@@ -6,15 +6,16 @@ using OrleansKv.Client;
 namespace OrleansKv.DistributedLock;
 
 /// <summary>
-/// The locks of the store as those of the DistributedLock library. They exclude, and queue with, the locks of the same
-/// name from <see cref="LockCalls"/> and from 'kv lock'.
+/// A provider for the DistributedLock library, backed by OrleansKv's locks. A name refers to the same lock, with the
+/// same queue of waiters, as in <see cref="LockCalls"/> and 'kv lock'.
 /// </summary>
 public sealed class OrleansKvLockProvider : IDistributedLockProvider
 {
     private readonly IKeyValueClient _client;
     private readonly LockOptions _options;
 
-    /// <param name="options">For all locks of this provider.</param>
+    /// <summary>Creates a provider that takes its locks through the given client.</summary>
+    /// <param name="options">The options for all locks of this provider; null for the defaults.</param>
     /// <exception cref="ArgumentException">The options are not valid; the message says why.</exception>
     public OrleansKvLockProvider(IKeyValueClient client, LockOptions? options = null)
     {
@@ -22,7 +23,8 @@ public sealed class OrleansKvLockProvider : IDistributedLockProvider
         (_client, _options) = (client, LockOptions.Checked(options));
     }
 
-    /// <param name="name">Any text: one that is not the name of a lock in the store is replaced by its hash.</param>
+    /// <summary>Creates a lock object, without acquiring the lock.</summary>
+    /// <param name="name">Any text. If it is not a valid lock name in the store, its hash is used.</param>
     /// <returns>A lock whose handles are of the type <see cref="OrleansKvLockHandle"/>.</returns>
     public IDistributedLock CreateLock(string name)
     {
@@ -54,7 +56,7 @@ public sealed class OrleansKvLockProvider : IDistributedLockProvider
             AcquireAsync(timeout, cancellationToken).AsTask().GetAwaiter().GetResult();
 #pragma warning restore RS0030
 
-        /// <summary>The range that the other providers of the library accept.</summary>
+        /// <summary>Validates a timeout against the range that the library's other providers accept.</summary>
         private static TimeSpan Checked(TimeSpan timeout) =>
             timeout == Timeout.InfiniteTimeSpan || timeout.TotalMilliseconds is >= 0 and <= int.MaxValue
                 ? timeout
@@ -77,7 +79,9 @@ public sealed class OrleansKvLockHandle : IDistributedSynchronizationHandle
 {
     private readonly LockLease _lease;
 
-    /// <summary>Not canceled by a release, as in the other providers of the library.</summary>
+    /// <summary>
+    /// Signals that the lock was lost. A normal release does not cancel it, as in the library's other providers.
+    /// </summary>
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenRegistration _link;
     private volatile bool _isDisposed;
@@ -87,7 +91,10 @@ public sealed class OrleansKvLockHandle : IDistributedSynchronizationHandle
     /// <inheritdoc cref="LockLease.Token"/>
     public long FencingToken => _lease.Token;
 
-    /// <summary>Canceled before the store can let the lock expire, and as soon as its key is found deleted.</summary>
+    /// <summary>
+    /// A token that signals the loss of the lock. It is canceled before the store can let the lock expire, and as soon
+    /// as the lock's key is found deleted.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">The handle is disposed.</exception>
     public CancellationToken HandleLostToken
     {

@@ -9,8 +9,8 @@ using OrleansKv.Providers;
 namespace OrleansKv.Embedded;
 
 /// <summary>
-/// The order of silo and replica. The replica starts first, because the membership is in it. It stops last, and not
-/// before the other silos that still need its vote to write their last states.
+/// Starts and stops the embedded replica around its silo. The replica starts first, because it holds the membership
+/// table. It stops last, and waits for other stopping silos that need its vote to save their grains' states.
 /// </summary>
 internal sealed class EmbeddedLifecycle(
     EmbeddedNode node, IOptions<ClusterOptions> ids, StopDeadline deadline, IServiceProvider services,
@@ -19,12 +19,12 @@ internal sealed class EmbeddedLifecycle(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The timeout of the request that other silos deactivate their grains. This silo then begins with its own; the
-    /// leases of the others tell its replica when they are done.
+    /// How long to wait for the request that asks other silos to deactivate their grains. This silo then deactivates
+    /// its own, and learns from the others' leases when they are done.
     /// </summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Silos that are stopped together have announced it by then.</summary>
+    /// <summary>How long to wait for silos that are stopped at the same time to announce their shutdown.</summary>
     private static readonly TimeSpan AnnounceTime = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _stopped = new();
@@ -44,7 +44,7 @@ internal sealed class EmbeddedLifecycle(
         services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
             .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Equals(Self));
 
-    /// <summary>Runs before any hosted service starts.</summary>
+    /// <summary>Starts the node and waits for the store, before any hosted service starts.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         InterruptedStart.Watch(services.GetRequiredService<IHostApplicationLifetime>());
@@ -63,7 +63,10 @@ internal sealed class EmbeddedLifecycle(
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs before the silo's, which Orleans registers before its builder is configured.</summary>
+    /// <summary>
+    /// Announces this node's shutdown and, if the majority depends on it, has other silos deactivate their grains. Runs
+    /// before the silo stops, because services stop in reverse order and Orleans registers the silo first.
+    /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         if (node.IsClosed) return;
@@ -95,8 +98,8 @@ internal sealed class EmbeddedLifecycle(
     }
 
     /// <summary>
-    /// The store ends with this node. Silos that are stopped later could not write any more, so their grains are
-    /// deactivated now.
+    /// Asks the other silos to deactivate their grains now. The store loses its majority when this node stops, so they
+    /// could not save their states later.
     /// </summary>
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
@@ -109,14 +112,15 @@ internal sealed class EmbeddedLifecycle(
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
         RequestContext.Set(Deactivations.StoreEnds, true);
-        // Also if this silo has no time left. With a canceled token, the call would throw before it is sent.
+        // Send the request even if this silo is out of time. With a canceled token, the call would throw unsent.
         await management.ForceActivationCollection(others, TimeSpan.Zero, CancellationToken.None)
             .WaitAsync(RequestTimeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
-    /// Every node has announced its stop before it looks at the others, so two never count on each other. A silo that
-    /// is stopping or stalled is waited for until the deadline of the stop, also while no majority answers.
+    /// Keeps the replica running while stopping or stalled silos need it for a majority, up to the shutdown deadline,
+    /// even while no majority answers. Every node announces its stop first, so two nodes never each assume that the
+    /// other will stay.
     /// </summary>
     private async Task OutliveOthersAsync(CancellationToken timeout)
     {

@@ -26,19 +26,26 @@ internal sealed class EmbeddedNode(
     : ILocalEngine
 #pragma warning restore CA1001
 {
-    /// <summary>For tests and development: half of the reserve is allocated, and many tests run together.</summary>
+    /// <summary>
+    /// The disk space reserve for tests and development. It is small because half of it is allocated on disk, and many
+    /// tests run together.
+    /// </summary>
     public const int SmallReserveMiB = 16;
 
     private const int PortAttempts = 5;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Silos that are started together have met by then.</summary>
+    /// <summary>
+    /// How long startup waits for the store before it logs why. Silos that start together have connected by then.
+    /// </summary>
     private static readonly TimeSpan FirstNotice = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
 
-    /// <summary>HTTP clients get 4 s of it. A disk that hangs would never let the replica close.</summary>
+    /// <summary>
+    /// The longest wait for the node to close, in case its disk hangs. It includes 4 s for HTTP requests to finish.
+    /// </summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
@@ -52,7 +59,9 @@ internal sealed class EmbeddedNode(
     private Exception? _failure;
     private int _disposed;
 
-    /// <summary>False before the start, for a silo that is no node, and once its node has been removed.</summary>
+    /// <summary>
+    /// Whether this silo holds a replica. False before the start, and after its node has been removed.
+    /// </summary>
     public bool HasReplica => _node is { Replica.Voters.Standing: not Standing.Removed };
 
     /// <summary>Whether the providers use the HTTP ports of the nodes, and not a replica of this silo.</summary>
@@ -71,12 +80,15 @@ internal sealed class EmbeddedNode(
     private HostedNode Node => _node ?? throw new InvalidOperationException(
         "The replica of this silo has not started: start the host before you use a provider or the client.");
 
-    /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
+    /// <summary>
+    /// Whether the stopping silo has given up on the store, for lack of a majority or of time. Requests then fail
+    /// immediately.
+    /// </summary>
     public bool IsStranded => siloStop.IsStoreGone;
 
     public bool IsClosed => Volatile.Read(ref _disposed) != 0;
 
-    /// <summary>The replica stores nothing more, although its link still counts as voting.</summary>
+    /// <summary>Whether the replica has failed and stopped storing data. Its link still counts as voting.</summary>
     public bool HasFailed => Volatile.Read(ref _failure) is not null;
 
     /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
@@ -84,7 +96,9 @@ internal sealed class EmbeddedNode(
         Host.Cluster.Replicas.Quorum.IsMet(
             Host.Cluster.Replicas.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self)));
 
-    /// <summary>What ended the host; null if nothing did.</summary>
+    /// <summary>
+    /// The replica failure that stops the host; null if there is none, or the host is set to ignore failures.
+    /// </summary>
     public Exception? Failure => EndsHost ? Volatile.Read(ref _failure) : null;
 
     private string Application => ProviderKeys.Application(cluster.Value.ServiceId);
@@ -184,7 +198,9 @@ internal sealed class EmbeddedNode(
         (_client as IDisposable)?.Dispose();
     }
 
-    /// <summary>Another socket may take a free port before the node listens on it.</summary>
+    /// <summary>
+    /// Opens the node. If its port is chosen automatically, retries when another socket takes that port first.
+    /// </summary>
     private async Task OpenAsync(CancellationToken cancellation)
     {
         var wait = new CertificateWait(DataFolder!, _log, time);
@@ -215,7 +231,8 @@ internal sealed class EmbeddedNode(
             };
             var (disk, noVote) = await NodeDisk.OpenAsync(options, restore);
             if (noVote is null) return (disk, null);
-            // The store is one in memory. As a replacement it would never be filled, and the real disk would be void.
+            // The folder was rejected, and we got an in-memory stand-in. Fail the start: with ReplaceLostDisk, the
+            // stand-in would invalidate the real disk and never be filled.
             disk.Dispose();
             throw new StartException(
                 $"{noVote}. A node's letter is its place in Nodes: keep the place of a former node with \"\".");
@@ -235,7 +252,8 @@ internal sealed class EmbeddedNode(
         }
     }
 
-    /// <param name="ask">Says what is missing; null: nothing.</param>
+    /// <summary>Polls until the store is usable, and periodically logs why it is not.</summary>
+    /// <param name="ask">Returns the reason to keep waiting, or null when the store is ready.</param>
     private async Task WaitAsync(Func<Task<string?>> ask, CancellationToken cancellation)
     {
         var (since, notice) = (time.GetTimestamp(), FirstNotice);
@@ -252,7 +270,10 @@ internal sealed class EmbeddedNode(
         }
     }
 
-    /// <summary>A silo that has no other way to the store cannot outlive the removal of its node.</summary>
+    /// <summary>
+    /// Applies the Joining and Leaving options. Fails the replica if that throws, or if this node is removed without
+    /// being in Leaving, since the silo then has no access to the store.
+    /// </summary>
     private async Task ChangeAsync(RequestedVoterChange change, CancellationToken cancellation)
     {
         try
@@ -284,7 +305,10 @@ internal sealed class EmbeddedNode(
                 + "an empty folder";
     }
 
-    /// <summary>Users know the nodes by their addresses.</summary>
+    /// <summary>
+    /// A suffix for a message that lists the nodes that do not answer, with their addresses, and the voters that are
+    /// missing from Nodes.
+    /// </summary>
     private string Absent()
     {
         var (voters, listed) = (Host.Cluster.Replicas.Quorum.Members, _options.NodesOf(_options.Nodes));
@@ -294,17 +318,20 @@ internal sealed class EmbeddedNode(
                 + "and name it in Leaving");
     }
 
-    /// <summary>The replica writes nothing more. Whether the host ends is as for a background service.</summary>
+    /// <summary>
+    /// Records a fatal failure of the replica, and stops the host if BackgroundServiceExceptionBehavior says so.
+    /// </summary>
     private void Fail(Exception e)
     {
         if (Interlocked.CompareExchange(ref _failure, e, null) is not null) return;
         Log.ReplicaFailed(_log, e, e.Message);
-        // Not on the writer's thread: whoever waits for the stop may continue on it.
+        // Stop on another thread, or code that awaits the stop might continue on the replica's writer thread.
         if (EndsHost) life?.ApplicationStarted.Register(() => Task.Run(life.StopApplication));
     }
 
     /// <summary>
-    /// The node has web servers of its own. Their lines, such as "Now listening on", would pass for the application's.
+    /// A logger factory that silences the node's own web servers. Their lines, such as "Now listening on", would be
+    /// mistaken for the application's.
     /// </summary>
     private sealed class InnerLogs(ILoggerFactory logs) : ILoggerFactory
     {

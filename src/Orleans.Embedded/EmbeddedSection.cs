@@ -9,7 +9,7 @@ using OrleansKv.Providers;
 
 namespace OrleansKv.Embedded;
 
-/// <summary>UseOrleansKv from the section "Orleans:Clustering".</summary>
+/// <summary>Calls UseOrleansKv with the options in the configuration section "Orleans:Clustering".</summary>
 internal sealed class EmbeddedSection : IProviderBuilder<ISiloBuilder>
 {
     /// <summary>The value of "ProviderType".</summary>
@@ -32,7 +32,7 @@ internal sealed class EmbeddedSection : IProviderBuilder<ISiloBuilder>
                     list.Add(entry);
             else if (given.GetChildren().Any())
                 throw new OrleansConfigurationException($"{given.Path} must be a single value.");
-            // An empty variable of the environment turns off what a file has set.
+            // Skip empty values, so that an empty environment variable can undo a setting from a file.
             else if (given.Value is { Length: > 0 })
                 property.SetValue(options, given.Get(property.PropertyType));
         }

@@ -5,7 +5,7 @@ namespace OrleansKv.Embedded;
 
 internal static class FreePort
 {
-    /// <summary>The port is not reserved: another socket may take it first.</summary>
+    /// <summary>Finds a free loopback port. It is not reserved, so another socket may take it first.</summary>
     public static int Find()
     {
         using var probe = new TcpListener(IPAddress.Loopback, 0);

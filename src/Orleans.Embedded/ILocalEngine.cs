@@ -10,7 +10,10 @@ internal interface ILocalEngine
 
     ClusterStatus Status { get; }
 
-    /// <summary>The silo is stopping, and no majority or no time is left: a request would only delay it.</summary>
+    /// <summary>
+    /// Whether the stopping silo has given up on the store, for lack of a majority or of time. Requests then fail
+    /// immediately.
+    /// </summary>
     bool IsStranded { get; }
 
     /// <summary>The node has stopped, or is about to.</summary>

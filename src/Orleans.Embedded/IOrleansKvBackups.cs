@@ -26,11 +26,11 @@ public interface IOrleansKvBackups
 }
 
 /// <summary>A backup that was written.</summary>
-/// <param name="Keys">The keys in it.</param>
-/// <param name="Started">When it began; it has everything that was acknowledged before.</param>
+/// <param name="Keys">The number of keys in the backup.</param>
+/// <param name="Started">When the backup began. It includes every write acknowledged before then.</param>
 /// <param name="IsSnapshot">
-/// Whether it is of one instant. If not, each key was read by itself, as on a nearly full disk, and a large state that
-/// was being written may be incomplete in it.
+/// Whether the backup is a point-in-time snapshot. If not, as on a nearly full disk, each key was read separately, and
+/// a large state that was being written may be incomplete.
 /// </param>
 public sealed record OrleansKvBackup(long Keys, DateTimeOffset Started, bool IsSnapshot);
 
@@ -38,7 +38,8 @@ internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
 {
     private static readonly Caller Application = new(Grant.Everything("the application"), DoorRules.Default);
 
-    // Both leave the scheduler of a calling grain: the store's continuations must not wait for its turns.
+    // Writes a backup file. Runs on the thread pool, so that the store's continuations do not wait for the scheduler of
+    // a calling grain.
     public Task<OrleansKvBackup> WriteFileAsync(string path, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -58,7 +59,10 @@ internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
         return backup;
     }
 
-    /// <summary>Asynchronously, because the body of an HTTP response allows nothing else.</summary>
+    /// <summary>
+    /// Writes a backup to a temporary file, then copies it to the stream. The copy is asynchronous, as an HTTP response
+    /// body requires.
+    /// </summary>
     private async Task<OrleansKvBackup> CopyAsync(Stream stream, CancellationToken cancellation)
     {
         var path = Path.GetTempFileName();

@@ -9,8 +9,8 @@ using OrleansKv.Providers;
 namespace OrleansKv.Embedded;
 
 /// <summary>
-/// The keys of an application through the node in this process, which proposes a change itself or forwards it to the
-/// key's owner (rule R110). It retries by the rules of the other clients.
+/// A client that calls the node in this process directly, for the keys of one application. The node proposes a change
+/// itself or forwards it to the key's owner (rule R110). Retries work as in the other clients.
 /// </summary>
 internal sealed class LocalClient(ILocalEngine node, string application, ILogger log, TimeProvider time, Random random)
     : IChangeClient, IHasReplica
@@ -172,7 +172,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
     }
 
-    /// <param name="age">The age of a retry after an unknown outcome.</param>
+    /// <param name="age">The time since the first attempt with an unknown outcome; null if there was none.</param>
     private async Task<Attempt<WriteResult>> AttemptAsync(
         Send send, Change change, TimeSpan? age, CancellationToken stop)
     {
@@ -186,7 +186,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         };
     }
 
-    /// <param name="age">The age of a retry after an unknown outcome.</param>
+    /// <param name="age">The time since the first attempt with an unknown outcome; null if there was none.</param>
     private async Task<Attempt<TransactionResult>> AttemptAsync(
         PreparedTransaction transaction, TimeSpan? age, CancellationToken stop)
     {
@@ -207,7 +207,10 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             : transaction.Failed(ended.Result, ended.RefusedAt, ended.Succeeded));
     }
 
-    /// <summary>There is no other node to resume at, so it waits for this one, and ends with it.</summary>
+    /// <summary>
+    /// Streams the events of a watch. With no other node to fail over to, it keeps reopening the watch on this one, and
+    /// throws once the node has closed.
+    /// </summary>
     private async IAsyncEnumerable<StoreEvent> EventsAsync(
         string prefix, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -254,8 +257,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     };
 
     /// <summary>
-    /// Begins on this thread, but outside the scheduler of a calling grain: the store's own continuations must not wait
-    /// for that grain's turns.
+    /// Runs an operation with retries. It starts on this thread but on the default scheduler, so that the store's
+    /// continuations do not wait for the turns of a calling grain.
     /// </summary>
     private Task<RetryResult<T>> RunAsync<T>(
         Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken)

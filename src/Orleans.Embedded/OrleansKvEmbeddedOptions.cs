@@ -10,10 +10,12 @@ using OrleansKv.Replication.Cluster;
 
 namespace Orleans.Configuration;
 
-/// <summary>The store inside the silos of an application. All silos may have the same options.</summary>
+/// <summary>
+/// Options of a store that is embedded in an application's silos. All silos can use the same options.
+/// </summary>
 public sealed class OrleansKvEmbeddedOptions
 {
-    /// <summary>The letters A to Z.</summary>
+    /// <summary>The most entries in Nodes, one for each node name from A to Z.</summary>
     private const int Places = 26;
 
     /// <summary>
@@ -49,8 +51,8 @@ public sealed class OrleansKvEmbeddedOptions
     public string? DataFolder { get; set; }
 
     /// <summary>
-    /// The port of the HTTP API and the console on the first node. On the others it is as far from their port in
-    /// <see cref="Nodes"/> as on the first. Null turns HTTP off.
+    /// The port of the HTTP API and the console on the first node; null turns HTTP off. Other nodes keep the same
+    /// offset from their port in <see cref="Nodes"/>: with nodes on 4100 and 4101, 4000 gives the second node 4001.
     /// </summary>
     public int? HttpPort { get; set; }
 
@@ -81,8 +83,8 @@ public sealed class OrleansKvEmbeddedOptions
     public bool Insecure { get; set; }
 
     /// <summary>
-    /// If the data folder is empty although this node has had one, fills it from the other nodes. Set it for one start
-    /// after the loss of a disk. Without it the silo waits, because the disk may only not be mounted.
+    /// Whether an existing node whose data folder is empty copies the data from the other nodes. Set it for one start
+    /// after losing a disk. Without it the silo waits, because the disk might just be unmounted.
     /// </summary>
     public bool ReplaceLostDisk { get; set; }
 
@@ -109,10 +111,10 @@ public sealed class OrleansKvEmbeddedOptions
     /// </summary>
     public int? CacheMiB { get; set; }
 
-    /// <summary>Null: as for any node.</summary>
+    /// <summary>The disk space that the node keeps in reserve; null for the default.</summary>
     internal int? ReserveMiB { get; init; }
 
-    /// <summary>A node that is alone needs no known port.</summary>
+    /// <summary>Whether Nodes has a single entry with port 0, which means any free port.</summary>
     internal bool HasAnyPort => Nodes is [{ } only] && only.EndsWith(":0", StringComparison.Ordinal);
 
     private IEnumerable<string> Entries => Nodes.Where(node => node is not "");
@@ -157,7 +159,9 @@ public sealed class OrleansKvEmbeddedOptions
         _ => null,
     };
 
-    /// <summary>Without HttpPort a silo has no other way to the store, so it must be one.</summary>
+    /// <summary>
+    /// Whether this silo should hold a replica. Without HttpPort it must, since it has no other way to reach the store.
+    /// </summary>
     internal bool IsNode(Machine machine) => DataFolder is not null && (HttpPort is null || !Here(machine).IsEmpty);
 
     /// <exception cref="IOException">The token file cannot be used.</exception>
@@ -178,7 +182,10 @@ public sealed class OrleansKvEmbeddedOptions
         }
     }
 
-    /// <summary>Whether the silo is no node, or is about to lose its replica and can do without.</summary>
+    /// <summary>
+    /// Whether the silo reaches the store over HTTP: it has no replica, or its node is leaving and HTTP access is
+    /// configured.
+    /// </summary>
     internal bool UsesHttp(Machine machine) => !IsNode(machine)
         || (HttpPort is not null && (CertificateFolder is null || HasToken)
             && !(Here(machine) & NodesOf(Leaving)).IsEmpty);
@@ -210,7 +217,7 @@ public sealed class OrleansKvEmbeddedOptions
         }.Validated();
     }
 
-    /// <summary>How a silo without a replica reaches the nodes.</summary>
+    /// <summary>The HTTP client options for a silo without a replica.</summary>
     internal OrleansKvHttpOptions ToClient(string? application)
     {
         var options = EmbeddedClientSection.ClientOf(
@@ -219,18 +226,18 @@ public sealed class OrleansKvEmbeddedOptions
         return options;
     }
 
-    /// <param name="ofReplicas">The ports in <see cref="Nodes"/>, or else those of the HTTP API.</param>
+    /// <param name="ofReplicas">True for the replica ports in <see cref="Nodes"/>; false for the HTTP ports.</param>
     internal Dictionary<NodeId, DnsEndPoint> Endpoints(bool ofReplicas) => Addresses()
         .Select(node => (node.Key, At: ofReplicas ? node.Value.PeerListener : node.Value.HttpListener))
         .ToDictionary(node => node.Key, node => new DnsEndPoint(node.At.Host.Trim('[', ']'), node.At.Port));
 
-    /// <returns>Empty if the list has none.</returns>
+    /// <returns>The node's "host:port" in Nodes; empty if it is not listed.</returns>
     internal string EntryOf(NodeId node) => Nodes.ElementAtOrDefault(node.Number - 1) ?? "";
 
     internal NodeSet NodesOf(IEnumerable<string> entries) =>
         NodeSet.Of(entries.Where(entry => entry is not "").Select(entry => At(Nodes.IndexOf(entry))));
 
-    /// <summary>Users know the nodes by their addresses.</summary>
+    /// <summary>Formats nodes for a message, as in "A (app-0:4100)", because users know them by address.</summary>
     internal string Describe(NodeSet nodes) => string.Join(
         ", ", nodes.ToArray().Select(node => EntryOf(node) is "" ? $"{node}" : $"{node} ({EntryOf(node)})"));
 

@@ -60,8 +60,9 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
-    /// clock is ahead would evict every silo that joins, for taking too long; such silos are probed anyway.
+    /// Protects Orleans' membership from wrong clocks. Probes get a monotonic clock, or setting the time back would
+    /// suspend failure detection. Eviction for joining too slowly is turned off, or a silo whose clock is ahead would
+    /// evict every joining silo; those are probed anyway.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {
@@ -86,13 +87,16 @@ public static class OrleansKvEmbedding
             ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
         services.AddSingleton(typeof(IPostConfigureOptions<>), typeof(EmbeddedByDefault<>));
         silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService();
-        // Under a name that no grain uses, it still removes the entries from the time when it was the default.
+        // If the directory is turned off, register it under a name that no grain uses, so that it still cleans up
+        // entries from earlier runs.
         return useGrainDirectory
             ? silo.UseOrleansKvGrainDirectoryAsDefault()
             : silo.AddOrleansKvGrainDirectory(ClientName);
     }
 
-    /// <summary>Connects every provider that names no nodes, also those of other packages.</summary>
+    /// <summary>
+    /// Points every provider that has no nodes configured at the embedded store, including those of other packages.
+    /// </summary>
     private sealed class EmbeddedByDefault<TOptions> : IPostConfigureOptions<TOptions>
         where TOptions : OrleansKvProviderOptions
     {

@@ -4,19 +4,26 @@ using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.Embedded;
 
-/// <summary>Which of the other silos may still write their last states, once this one has stopped.</summary>
+/// <summary>
+/// Tracks which other silos may still need to save grain states, so that a stopped silo knows how long to keep its
+/// replica running.
+/// </summary>
 /// <remarks>
 /// It reads only this node's replica, so it also works while no majority answers, and after the other nodes have left.
 /// It counts the renewals of leases, not seconds, so a stalled silo is not mistaken for one that keeps running.
 /// </remarks>
-/// <param name="cluster">What the keys of the cluster begin with.</param>
+/// <param name="cluster">The key prefix of the cluster.</param>
 internal sealed class OtherSilos(
     IKeyValueClient store, string cluster, SiloAddress self, StopDeadline deadline, TimeProvider time)
 {
-    /// <summary>A silo that is still active after so many renewals, one a second, was not asked to stop.</summary>
+    /// <summary>
+    /// The number of lease renewals, one a second, after which an active silo is assumed to keep running.
+    /// </summary>
     private const int Renewals = 3;
 
-    /// <summary>The port of a silo is probed only after this long without a renewal: a live one would log it.</summary>
+    /// <summary>
+    /// How long a lease must go without renewal before the silo's port is probed. A live silo would log each probe.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     private static readonly ReadOptions Local = new() { Consistency = Consistency.Local };
@@ -61,7 +68,8 @@ internal sealed class OtherSilos(
     private async Task<ReadResult.Found?> ReadAsync(string key, CancellationToken cancellation) =>
         await store.TryGetAsync(key, Local, cancellation) as ReadResult.Found;
 
-    /// <param name="Renewals">Since the last silence, by a silo without last writes.</param>
+    /// <summary>What has been observed of another silo's lease.</summary>
+    /// <param name="Renewals">The consecutive renewals that did not announce a shutdown.</param>
     /// <param name="CheckedAt">The timestamp of the last renewal or probe.</param>
     private sealed record Lease(long Revision, int Renewals, long CheckedAt, bool HasCrashed);
 }

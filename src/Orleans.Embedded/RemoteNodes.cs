@@ -4,22 +4,24 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Embedded;
 
-/// <summary>The nodes as a silo sees them that uses their HTTP ports.</summary>
+/// <summary>
+/// Checks over HTTP whether the store is ready, for a starting silo that does not use a local replica.
+/// </summary>
 internal sealed class RemoteNodes(OrleansKvEmbeddedOptions given, TimeProvider time)
 {
     /// <summary>How long a token may be refused: the nodes of a new cluster store theirs within seconds.</summary>
     private static readonly TimeSpan TokenTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>A node that is down must not delay the answers of the others.</summary>
+    /// <summary>The timeout of one status request, so that a node that is down does not hold up the check.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
     private long? _refusedSince;
 
     /// <summary>
-    /// Asks every node, because each learns of a new cluster's token at its own time. A refusal that lasts is left to
-    /// the providers, which fail the start with it.
+    /// Checks whether the store is ready. Asks every node, because each learns a new cluster's token at a different
+    /// time. If the token keeps being refused, the wait ends, and the providers fail the start with that error.
     /// </summary>
-    /// <returns>What is missing; null: nothing.</returns>
+    /// <returns>The reason to keep waiting; null if there is none.</returns>
     public async Task<string?> AskAsync(CancellationToken cancellation)
     {
         var answers = await Task.WhenAll(given.ToClient(null).Nodes.Select(node => AskAsync(node, cancellation)));

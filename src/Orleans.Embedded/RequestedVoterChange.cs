@@ -16,15 +16,15 @@ namespace OrleansKv.Embedded;
 /// A removed replica serves no grain, not even for its last write. So a node that is up is removed only once its silo
 /// has been started with the node in Leaving, which it announces in a key.
 /// </remarks>
-/// <param name="store">Through this node.</param>
-/// <param name="cluster">What the keys of the cluster begin with.</param>
+/// <param name="store">A client that goes through this node.</param>
+/// <param name="cluster">The key prefix of the cluster.</param>
 internal sealed class RequestedVoterChange(
     ReplicaHost host, OrleansKvEmbeddedOptions options, IKeyValueClient store, string cluster, ILogger log,
     TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>After this long without a vote, a node counts as dead rather than stalled.</summary>
+    /// <summary>How long a leaving node must be unable to vote before it counts as dead rather than stalled.</summary>
     private static readonly TimeSpan Absence = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
@@ -55,7 +55,9 @@ internal sealed class RequestedVoterChange(
 
     private NodeId Self => host.Cluster.Self;
 
-    /// <summary>Returns when this node has been removed.</summary>
+    /// <summary>
+    /// Keeps applying the requested change and logging its progress. Returns only when this node has been removed.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         for (; host.Voters is { Standing: not Standing.Removed } voters; await Task.Delay(Pause, time, cancellation))
@@ -73,7 +75,7 @@ internal sealed class RequestedVoterChange(
         + (voters.Progress is { } done ? $" ({(int)(100 * done)}%)" : "")
         + (voters.Problem is { } problem ? $"; {problem.TrimEnd('.')}" : "");
 
-    /// <returns>What it waits for; null if it has begun.</returns>
+    /// <returns>Why the change cannot begin yet; null if it has begun, or this node is not ready.</returns>
     private async Task<string?> BeginAsync(NodeSet add, NodeSet remove, CancellationToken cancellation)
     {
         if (!host.IsReady) return null; // the start reports it
@@ -110,7 +112,10 @@ internal sealed class RequestedVoterChange(
         Log.ChangePending(log, state.TrimEnd('.'));
     }
 
-    /// <summary>Nodes that differ from the voters are never a reason to change them, only to say so.</summary>
+    /// <summary>
+    /// Logs a completed change, and warns if the Nodes option differs from the actual voters. Such a difference alone
+    /// never changes the voters.
+    /// </summary>
     private void Report(NodeSet voters)
     {
         var (listed, names) = (options.NodesOf(options.Nodes), options.Describe(voters));

@@ -19,7 +19,9 @@ internal sealed class StoreEnd(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long the port of a node that has crashed must refuse connections: it may be restarted.</summary>
+    /// <summary>
+    /// How long a node's port must refuse connections before the node counts as gone. This allows for a restart.
+    /// </summary>
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(10);
 
     /// <summary>How long after the host's timeout a silo may still try to record its stop.</summary>
@@ -59,12 +61,15 @@ internal sealed class StoreEnd(
         var left = NodeSet.Of(ports.Where(port => !IsGone(port.Key, port.State)).Select(port => port.Key));
         if (node.HasReplica) return !node.Host.Cluster.Replicas.Quorum.IsMet(left);
         if (left.Count >= Quorum.MajorityOf(nodes.Count)) return false;
-        // The nodes may have changed since the list was written.
+        // The Nodes option may be outdated, so also ask the nodes that the client has discovered.
         using var patience = new CancellationTokenSource(AskTime, time);
         return !await node.IsAnyNodeReadyAsync(patience.Token);
     }
 
-    /// <summary>A node that answers without a vote is of no more use than one that refuses connections.</summary>
+    /// <summary>
+    /// Probes a node, by its peer link if reachable, or else by connecting. A node without a vote counts as refusing,
+    /// since it cannot help form a majority.
+    /// </summary>
     private async Task<PortState> ProbeAsync(NodeId other, EndPoint address, CancellationToken cancellation) =>
         node.HasReplica
         && node.Host.Cluster.Replicas.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link

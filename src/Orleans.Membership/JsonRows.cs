@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace OrleansKv.Providers;
 
-/// <summary>Records as values. The names of their properties are stored, and must never change.</summary>
+/// <summary>
+/// Converts records to and from JSON values. Their property names are persisted, and must never change.
+/// </summary>
 internal static class JsonRows
 {
     public static Value Encode<T>(T row) => new(JsonSerializer.SerializeToUtf8Bytes(row), Value.Json);

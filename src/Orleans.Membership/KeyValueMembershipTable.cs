@@ -9,15 +9,15 @@ namespace OrleansKv.Providers.Membership;
 /// and below it one for the heartbeat of each silo address.
 /// </summary>
 /// <remarks>
-/// It serves the silos of applications and the store's own. What is not known to be written throws, and so does a read
-/// that no majority answered: Orleans takes an empty table for a cluster without silos.
+/// Used both by applications' silos and by the store's own. A write that is not confirmed throws. So does a read that
+/// no majority answers, because Orleans would take an empty table for a cluster without silos.
 /// </remarks>
 internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTable
 {
     /// <summary>The ETag of a table that was never written.</summary>
     private const string NeverWritten = "0";
 
-    /// <summary>The heartbeats of up to this many rows are read one by one, those of more by a listing.</summary>
+    /// <summary>The most rows whose heartbeats are read one by one. For more rows, one listing is used.</summary>
     private const int FewRows = 8;
 
     private string Table => KeyOf(cluster);
@@ -43,7 +43,7 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
     public Task DeleteMembershipTableEntries(string clusterId) =>
         DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);
 
-    /// <summary>There is nothing to create. Fails while no majority answers.</summary>
+    /// <summary>Only checks that a majority answers, since the table needs no setup.</summary>
     public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
         ReadAsync(cancellationToken);
 
@@ -68,16 +68,22 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
         MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
         TryChangeAsync(entry, row => row is not null && row.ETag == etag, tableVersion, cancellationToken);
 
-    /// <summary>One blind write: whatever was read of the table before stays valid.</summary>
+    /// <summary>
+    /// Writes a silo's heartbeat unconditionally. It has its own key, so the table's ETag stays valid.
+    /// </summary>
     public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) => SetAsync(
         HeartbeatOf(entry.SiloAddress),
         JsonRows.Encode(new SiloHeartbeat(entry.SiloAddress.Generation, entry.IAmAliveTime)), Condition.Always,
         cancellationToken);
 
-    /// <summary>Removes dead silos whose start, heartbeat and votes are older, and heartbeats without a row.</summary>
+    /// <summary>
+    /// Removes dead silos whose start, last heartbeat and suspect votes all precede the date. Also removes heartbeats
+    /// that have no row.
+    /// </summary>
     public async Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken)
     {
-        // Listed before the table is read: a silo has its row before its first heartbeat.
+        // List the heartbeats before reading the table. A silo writes its row before its first heartbeat, so a new
+        // silo's heartbeat is never mistaken for an orphan.
         var heartbeats = await ListAsync($"{Table}/", cancellationToken);
         var left = await RemoveDeadAsync(beforeDate.UtcDateTime, cancellationToken);
         var owned = left.Silos.Select(row => SiloAddress.FromParsableString(row.Address))
@@ -109,14 +115,16 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
     protected abstract Task<bool> SetAsync(
         string key, Value value, Condition condition, CancellationToken cancellation);
 
-    /// <summary>Does nothing if the key has another revision, or does not exist.</summary>
-    /// <param name="revision">Null: whatever the key holds.</param>
+    /// <summary>Deletes a key. Does nothing if it has another revision, or does not exist.</summary>
+    /// <param name="revision">The revision that the key must have; null deletes it unconditionally.</param>
     protected abstract Task DeleteAsync(string key, long? revision, CancellationToken cancellation);
 
     private static DateTime LastSign(MembershipEntry silo) => (silo.SuspectTimes ?? [])
         .Select(vote => vote.Item2).Append(silo.StartTime).Append(silo.IAmAliveTime).Max();
 
-    /// <summary>Without the generation: a silo replaces the heartbeat of the one before it at its address.</summary>
+    /// <summary>
+    /// The key of a silo's heartbeat. It omits the generation, so a restarted silo overwrites its predecessor's.
+    /// </summary>
     private string HeartbeatOf(SiloAddress silo) => $"{Table}/{silo.Endpoint}";
 
     private async Task<(MembershipContent Table, string ETag)> ReadAsync(CancellationToken cancellation) =>
@@ -142,7 +150,9 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
         }))];
     }
 
-    /// <param name="isExpected">Is given the current row of the silo, or null.</param>
+    /// <param name="isExpected">
+    /// Whether the change may proceed, given the silo's current row, or null if it has none.
+    /// </param>
     private async Task<bool> TryChangeAsync(
         MembershipEntry entry, Func<SiloRow?, bool> isExpected, TableVersion version, CancellationToken cancellation)
     {
@@ -152,7 +162,7 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
             && await TryWriteAsync(table.With(row, version.Version), etag, cancellation);
     }
 
-    /// <returns>The table without them.</returns>
+    /// <returns>The table after the old dead silos were removed.</returns>
     private async Task<MembershipContent> RemoveDeadAsync(DateTime before, CancellationToken cancellation)
     {
         while (true)

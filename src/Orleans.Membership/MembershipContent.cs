@@ -20,12 +20,14 @@ internal sealed record MembershipContent(int Version, IReadOnlyList<SiloRow> Sil
     public MembershipContent With(SiloRow row, int version) =>
         new(version, [.. Silos.Where(other => other.Address != row.Address), row]);
 
-    /// <summary>Raises the version, because the ETag of the table changes and Orleans expects both to.</summary>
+    /// <summary>
+    /// Removes rows. Also raises the version, because Orleans expects it to change whenever the ETag does.
+    /// </summary>
     public MembershipContent Without(IReadOnlySet<SiloAddress> silos) =>
         new(Version + 1, [.. Silos.Where(row => !silos.Contains(SiloAddress.FromParsableString(row.Address)))]);
 }
 
-/// <summary>One silo.</summary>
+/// <summary>A silo's row in the membership table.</summary>
 /// <param name="ETag">The version of the table that changed the row last.</param>
 internal sealed record SiloRow(
     string Address, string ETag, SiloStatus Status, string Name, string Host, int ProxyPort, DateTime StartTime,
@@ -55,7 +57,7 @@ internal sealed record SiloRow(
     };
 }
 
-/// <summary>A silo considers another one dead.</summary>
+/// <summary>One silo's vote that another silo is dead.</summary>
 internal sealed record SuspectVote(string By, DateTime At);
 
 /// <summary>Where a silo is deployed. Orleans only shows it.</summary>

@@ -5,19 +5,20 @@ using OrleansKv.Providers;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// Takes over the calls of the provider's pulling agents. On its own, an agent reads nothing until the subscribers of
-/// a new stream have answered, and a stopping silo waits for all its calls before it deactivates any grain.
+/// Intercepts the outgoing calls of Orleans' pulling agents, so that slow subscribers cannot block them. Otherwise an
+/// agent reads nothing until a new stream's subscribers have answered, and a stopping silo waits for all of the agent's
+/// calls before it deactivates any grain.
 /// </summary>
 /// <remarks>An agent of our own would lose Orleans' filters, balancers and pub-sub.</remarks>
 internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
 {
-    /// <summary>The time that calls to unregister may take, from the beginning of the silo's stop.</summary>
+    /// <summary>How long after shutdown begins the agents may keep calling UnregisterProducer.</summary>
     private static readonly TimeSpan UnregisterTime = TimeSpan.FromSeconds(1);
 
     private readonly ConditionalWeakTable<IGrainContext, QueueReader> _readers = [];
 
     /// <summary>
-    /// Limits concurrent calls to unregister. More would still be running when the grains write their last states.
+    /// Limits concurrent UnregisterProducer calls, so that few are still running when grains save their final states.
     /// </summary>
     private readonly SemaphoreSlim _unregistering = new(64);
     private readonly Countdown _late = new();
@@ -48,7 +49,7 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
         StreamId? lookup = call.MethodName == "RegisterProducer" ? Argument<QualifiedStreamId>(0).StreamId : null;
         try
         {
-            // The delivery asks the subscriber later, when no other stream waits for the answer.
+            // Skip the agent's handshake. Delivery asks the subscriber later, when that blocks no other stream.
             if (call.InterfaceMethod == OrleansInternals.Handshake) call.Result = null;
             else if (call.InterfaceMethod == OrleansInternals.Deliver)
                 await subscriptions.Find(Argument<QualifiedStreamId>(1), Argument<GuidId>(0).Guid)!.Delivery!
@@ -58,7 +59,8 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
         }
         catch (Exception) when (reader.Stopping.IsCancellationRequested)
         {
-            // The agent would report an exception to the subscriber, and might end the subscription.
+            // Pretend success while stopping: the agent would report an exception to the subscriber, and might end the
+            // subscription.
             call.Result = lookup is null ? null : new HashSet<PubSubSubscriptionState>();
         }
         catch (Exception e) when (lookup is { } stream)
@@ -71,12 +73,12 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
     }
 
     /// <summary>
-    /// A stopping agent causes a write for each of its streams. Those that are left out do no harm: the next agent
-    /// replaces the registration, as it does after a crash.
+    /// Sends an UnregisterProducer call, unless shutdown has no time left for it. Each call costs a write. Skipping one
+    /// is harmless: the next agent replaces the registration, as it does after a crash.
     /// </summary>
     private async Task UnregisterAsync(IOutgoingGrainCallContext call)
     {
-        // Without an exception for each of perhaps 100,000 calls.
+        // Wait without a token: cancellation would throw an exception for each of perhaps 100,000 calls.
         await _unregistering.WaitAsync(CancellationToken.None);
         if (!_late.Token.IsCancellationRequested)
             await SendAsync(call, _late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -85,7 +87,7 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
     }
 }
 
-/// <summary>The application's failure handler, for which a stopping agent does not wait.</summary>
+/// <summary>Wraps the application's stream failure handler, so that a stopping agent does not wait for it.</summary>
 internal sealed class InterruptibleHandler(IStreamFailureHandler handler, Func<CancellationToken> stopping)
     : IStreamFailureHandler
 {

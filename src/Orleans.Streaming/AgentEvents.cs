@@ -22,7 +22,9 @@ internal sealed class AgentEvents
         _listeners = DiagnosticListener.AllListeners.Subscribe(this);
     }
 
-    /// <summary>With the filter, Orleans does not create an event for each delivery.</summary>
+    /// <summary>
+    /// Subscribes to Orleans' streaming diagnostics, with a filter so that Orleans creates no event for each delivery.
+    /// </summary>
     public void OnNext(DiagnosticListener value)
     {
         if (value.Name == StreamingEvents.ListenerName)
@@ -30,7 +32,10 @@ internal sealed class AgentEvents
                 || kind.StartsWith("PullingAgent", StringComparison.Ordinal));
     }
 
-    /// <summary>The listener is static, so in a test it has the events of several silos.</summary>
+    /// <summary>
+    /// Forwards the events of this provider and silo. The listener is static, so in a test it also carries those of
+    /// other silos.
+    /// </summary>
     public void OnNext(KeyValuePair<string, object?> value)
     {
         if (value.Value is StreamingEvents.StreamingEvent e && e.StreamProvider == _provider

@@ -10,7 +10,10 @@ namespace OrleansKv.Streaming;
 internal sealed class ClientHeartbeat(string provider, IServiceProvider services)
     : ILifecycleParticipant<IClusterClientLifecycle>, IDisposable
 {
-    /// <summary>A client sends all calls of one grain to the same gateway, which may hang.</summary>
+    /// <summary>
+    /// How many relay grains the heartbeat rotates through. All calls to one grain use the same gateway, which may
+    /// hang.
+    /// </summary>
     private const int Relays = 3;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);

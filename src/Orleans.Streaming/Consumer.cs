@@ -3,27 +3,31 @@ using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The subscriber's side of Orleans' stream protocol: see <see cref="OrleansInternals"/>.</summary>
+/// <summary>
+/// Calls one subscriber through Orleans' internal stream protocol, by reflection: see <see cref="OrleansInternals"/>.
+/// </summary>
 internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscription)
 {
     public GrainId Grain => grain;
 
     public Guid Subscription => subscription;
 
-    /// <summary>Orleans marks such a subscription in the last byte of its id.</summary>
+    /// <summary>Whether a subscription is implicit. Orleans marks that in the last byte of its id.</summary>
     public static bool IsImplicit(Guid subscription) => subscription.ToByteArray()[^1] >= 0x80;
 
-    /// <param name="answer">To a handshake, or to a delivery that the subscriber has refused.</param>
+    /// <summary>Decodes Orleans' internal handshake token, which says where a subscriber is in its stream.</summary>
+    /// <param name="answer">The subscriber's reply to a handshake, or to a delivery that it refused.</param>
     /// <returns>The token of the last delivery, or else the token or position at which it wants to start.</returns>
     public static (StreamSequenceToken? Token, bool IsDelivered, StreamSubscriptionStartPosition? Start) Read(
         object answer) => (
         (StreamSequenceToken?)Property(answer, "Token"), answer.GetType().Name == "DeliveryToken",
         (StreamSubscriptionStartPosition?)Property(answer, "StartPosition"));
 
+    /// <summary>Asks the subscriber where in the stream it wants to start.</summary>
     /// <returns>Null if the subscriber takes whatever comes next.</returns>
     public async Task<object?> ShakeHandsAsync() => Property(await CallAsync(OrleansInternals.Handshake), "Result");
 
-    /// <returns>Null if the subscriber has processed the batch.</returns>
+    /// <returns>Null if the subscriber processed the batch; otherwise its handshake token.</returns>
     public async Task<object?> DeliverAsync(object stream, object batch, object? token) =>
         Property(await CallAsync(OrleansInternals.Deliver, stream, batch, token), "Result");
 
@@ -31,7 +35,9 @@ internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscri
 
     private static object? Property(object of, string name) => of.GetType().GetProperty(name)?.GetValue(of);
 
-    /// <summary>Outside the agent's context, so that <see cref="AgentCalls"/> lets it pass.</summary>
+    /// <summary>
+    /// Calls the subscriber outside the agent's context, so that <see cref="AgentCalls"/> does not intercept the call.
+    /// </summary>
     private Task<Task> CallAsync(MethodInfo method, params object?[] arguments) => Task.Run(async () =>
     {
         var call = (Task)method.Invoke(

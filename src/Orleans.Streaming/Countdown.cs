@@ -2,7 +2,7 @@ using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>A token that is canceled some time after an event, or when this is disposed.</summary>
+/// <summary>A cancellation token that fires a given time after Start is called, or on disposal.</summary>
 internal sealed class Countdown : IDisposable
 {
     private readonly CancellationTokenSource _source = new(Timeout.InfiniteTimeSpan, RealTime.Clock);

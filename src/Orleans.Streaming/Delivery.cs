@@ -5,8 +5,8 @@ using OrleansKv.Providers;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// Gets the agent's batches to one subscriber: it retries, gives up, and moves the cursor where the subscriber asks.
-/// The agent sees only success, or a failure that it should report. Everything runs in its turns.
+/// Delivers a pulling agent's batches to one subscriber. It retries, stores dead letters, and moves the cursor where
+/// the subscriber asks. The agent sees only success, or a failure to report. Runs on the agent's scheduler.
 /// </summary>
 internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer consumer)
 {
@@ -18,10 +18,14 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
     private Task _question = Task.CompletedTask;
     private bool _hasAnswered;
 
-    /// <summary>A subscriber refuses deliveries until one repeats its last answer.</summary>
+    /// <summary>
+    /// The handshake token that the subscriber last returned. It refuses deliveries until one carries this token.
+    /// </summary>
     private object? _answer;
 
-    /// <summary>The sequence numbers that a replay needs, and the stored checkpoint may not cover.</summary>
+    /// <summary>
+    /// The range of sequence numbers that the subscriber asked to replay. The stored checkpoint may not cover it yet.
+    /// </summary>
     private (long After, long Before) _replay;
 
     private int _failures;
@@ -33,7 +37,10 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
 
     private long Now => queue.Cache.Now;
 
-    /// <summary>For a subscriber without events. Any other one gives its answer at its first delivery.</summary>
+    /// <summary>
+    /// Asks an idle subscriber, in the background, where it wants to start. A subscriber with pending events says so in
+    /// reply to its first delivery.
+    /// </summary>
     public void AskWhereToStart()
     {
         if (!_hasAnswered && _question.IsCompleted) _question = AskAsync();
@@ -49,7 +56,8 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         cursor.Hold(batches[0]);
         if (batches[0].Sequence > _replay.After && batches[0].Sequence < _replay.Before)
         {
-            // With this batch the subscriber forgets that it has asked for a replay.
+            // Save the checkpoint first: once the subscriber accepts this batch, it forgets its request for a replay,
+            // so a crash would lose the rest.
             _replay = default;
             await queue.SaveAsync().WaitAsync(queue.Stopping);
         }
@@ -75,7 +83,7 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         async Task<object?> SendAsync()
         {
             if (batches[0].ContextError is { } unreadable) throw new OrleansException(unreadable);
-            // A grain in this silo clears the request that it has answered, so it cannot be sent twice.
+            // The agent's request can be sent only once, because a grain in this silo clears it after answering.
             if (isUsed || _answer is not null) return await consumer.DeliverAsync(stream, sent, _answer ?? token);
             isUsed = true;
             await call.Invoke();
@@ -85,7 +93,9 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
 
     private TimeSpan Since(long time) => TimeSpan.FromMilliseconds(Math.Max(0, Now - time));
 
-    /// <summary>The last attempt is made just after the event's time has run out.</summary>
+    /// <summary>
+    /// The delay before the next attempt, shortened so that the last attempt comes just after the retry period ends.
+    /// </summary>
     private TimeSpan Pause()
     {
         var (pause, left) =
@@ -113,7 +123,12 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         _failures = 0;
     }
 
-    /// <returns>Whether the agent is to report it. It ends the subscription of a client that is absent.</returns>
+    /// <summary>
+    /// Records a failed attempt, and stores the batches as dead letters once their retry period is over.
+    /// </summary>
+    /// <returns>
+    /// Whether to pass the error to the agent, which reports it, or ends the subscription of an absent client.
+    /// </returns>
     private async Task<bool> NoteFailureAsync(EventBatch[] batches, Exception error, long began, long attemptedAt)
     {
         _failures++;
@@ -122,7 +137,8 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         var (first, reason) = (batches[0], EventFailure.Describe(error));
         if (cursor.Failure is not { } failure || failure.Sequence != first.Sequence)
         {
-            // The token of a subscriber leads back to the events that were given up after it.
+            // A subscriber that resumes from its token may get events that are already dead letters. Do not retry
+            // those.
             if (await queue.Letters.HasAllAsync(batches, consumer.Subscription, queue.Stopping))
             {
                 Pass(first);
@@ -146,7 +162,10 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         Pass(batches[0]);
     }
 
-    /// <summary>Leaves the question to a delivery that begins meanwhile.</summary>
+    /// <summary>
+    /// Asks the subscriber where it wants to start, with retries. Stops if a delivery begins, since that gets the same
+    /// answer.
+    /// </summary>
     private async Task AskAsync()
     {
         await Task.Yield(); // the agent may be about to deliver batches that it has gathered
@@ -173,7 +192,10 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
             && queue.Cache.Subscriptions.Find(cursor.Stream, consumer.Subscription) == cursor;
     }
 
-    /// <summary>A token may skip events only if the queue really has its stream at that position.</summary>
+    /// <summary>
+    /// Whether the subscriber's token is from another stream or provider. A token that would skip events is trusted
+    /// only if the queue has this stream at that position.
+    /// </summary>
     private async Task<bool> IsForeignAsync(object answer)
     {
         if (Consumer.Read(answer) is not ({ } token, var isDelivered, _)) return false;
@@ -202,7 +224,8 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
             if (!isDelivered && queue.Cache.Oldest > Math.Max(1, place.Position))
                 queue.Log.ResumedTooLate(cursor.Stream, token);
             if (isDelivered || Consumer.IsImplicit(consumer.Subscription)) place = place.Next();
-            // At first, the subscriber knows best what the previous reader has delivered; later, the cursor does.
+            // A token of the last delivery may rewind the cursor only in the first answer, when the subscriber knows
+            // best what the previous reader delivered.
             if (!isDelivered || isFirst || cursor.Place.IsBefore(place)) MoveTo(place, token.SequenceNumber);
         }
         else if (start != StreamSubscriptionStartPosition.Latest) MoveTo(Place.At(queue.Cache.Oldest), 0);

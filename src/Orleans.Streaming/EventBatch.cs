@@ -5,8 +5,8 @@ using Orleans.Streams;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The events of one OnNextAsync or OnNextBatchAsync, as they are stored: an entry of a queue is an array of these, in
-/// the format of Orleans' serializer. Without events, it only makes the pulling agent look at its stream.
+/// The stored form of the events of one OnNextAsync or OnNextBatchAsync call. A queue entry is an array of these, in
+/// Orleans' serialization format. An empty one only makes the pulling agent look up the stream's subscribers.
 /// </summary>
 /// <param name="Events">A serialized array of objects. Only consumers need to know their types.</param>
 /// <param name="Context">The serialized request context of the producer, if it had one.</param>
@@ -15,16 +15,20 @@ internal sealed record StoredEvents(
     [property: Id(0)] StreamId Stream, [property: Id(1)] int Count, [property: Id(2)] byte[] Events,
     [property: Id(3)] byte[]? Context)
 {
-    /// <summary>In Unix milliseconds, by the producer's clock; 0 from a producer of 0.4.</summary>
+    /// <summary>
+    /// When the events were sent, in Unix milliseconds by the producer's clock; 0 if written by version 0.4.
+    /// </summary>
     [Id(4)] public long SentAt { get; init; }
 
-    /// <summary>A dead letter that is sent again is for this subscription alone.</summary>
+    /// <summary>
+    /// The only subscription that receives these events, for a resent dead letter; null for all subscriptions.
+    /// </summary>
     [Id(5)] public Guid? Recipient { get; init; }
 
-    /// <summary>The index of the one event that such a letter is limited to; 0: all events.</summary>
+    /// <summary>For a resent dead letter, the 1-based index of the only event to deliver; 0 for all events.</summary>
     [Id(6)] public int Only { get; init; }
 
-    /// <summary>About what it takes in an entry.</summary>
+    /// <summary>The approximate serialized size.</summary>
     public int Bytes => Stream.FullKey.Length + Events.Length + (Context?.Length ?? 0) + 64;
 
     public static StoredEvents None(StreamId stream) => new(stream, 0, [], null);
@@ -38,7 +42,10 @@ internal sealed record StoredEvents(
 [GenerateSerializer, Immutable, Alias("OrleansKv.EventBatch")]
 internal sealed class EventBatch : IBatchContainer
 {
-    /// <summary>A sequence number is the position of the entry times this, plus the index in the entry.</summary>
+    /// <summary>
+    /// The most batches in one queue entry. A batch's sequence number is the entry's position times this, plus its
+    /// index in the entry.
+    /// </summary>
     public const int PerEntry = 1000;
 
     [NonSerialized] private readonly Serializer _serializer;
@@ -50,7 +57,7 @@ internal sealed class EventBatch : IBatchContainer
 
     [Id(1)] public long Sequence { get; init; }
 
-    /// <summary>The index of the one event that it is limited to; 0: all events.</summary>
+    /// <summary>The 1-based index of the only event to deliver from this batch; 0 for all events.</summary>
     [Id(2)] public int Only { get; init; }
 
     public StreamId StreamId => Stored.Stream;
@@ -62,7 +69,10 @@ internal sealed class EventBatch : IBatchContainer
     /// <summary>Why the request context could not be imported, which fails the delivery.</summary>
     [field: NonSerialized] public string? ContextError { get; private set; }
 
-    /// <param name="index">A subscriber that resumes in the middle gets each remaining event by itself.</param>
+    /// <summary>The parts of this batch that a subscription should receive.</summary>
+    /// <param name="index">
+    /// The first event wanted, or 0 for the whole batch. From the middle of a batch, events are delivered one by one.
+    /// </param>
     public IEnumerable<EventBatch> For(Guid? subscription, int index)
     {
         if ((Stored.Recipient ?? subscription) != subscription) return [];
@@ -73,7 +83,9 @@ internal sealed class EventBatch : IBatchContainer
         EventBatch Part(int only) => new(_serializer) { Stored = Stored, Sequence = Sequence, Only = only };
     }
 
-    /// <summary>As with Orleans' own providers, a consumer does not see events of other types.</summary>
+    /// <summary>
+    /// Returns the events of the given type with their tokens. Other types are skipped, as in Orleans' providers.
+    /// </summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         var events = Stored.Count == 0 ? [] : Payloads.Read<object?[]>(_serializer, Stored.Events);
@@ -95,7 +107,8 @@ internal sealed class EventBatch : IBatchContainer
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The agent calls this before the delivery holds the cursor, so an exception would skip the batch.
+            // Fail the delivery later instead. The cursor is not yet pinned to this batch, so throwing here would make
+            // the agent skip it.
             ContextError = e.Message;
             return false;
         }

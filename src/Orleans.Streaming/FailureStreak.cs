@@ -1,8 +1,8 @@
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The events that were given up since a subscriber last succeeded. If each got the full time, a subscriber that always
-/// fails would advance by one event an hour, and its queue could never be trimmed.
+/// Tracks a subscriber's run of consecutive dead letters, to shorten the retries of later events. If each got the full
+/// retry period, a subscriber that always fails would advance one event an hour, and its queue could never be trimmed.
 /// </summary>
 /// <remarks>Times are Unix milliseconds.</remarks>
 /// <param name="giveUp">How long an event is retried.</param>
@@ -22,7 +22,7 @@ internal sealed class FailureStreak(TimeSpan giveUp, TimeSpan secondChance)
     /// <summary>The error of the last event that was given up.</summary>
     public string LastError { get; private set; } = "";
 
-    /// <summary>Records an event that was given up after an attempt between the two times.</summary>
+    /// <summary>Records an event that became a dead letter, with the start and end of its last attempt.</summary>
     public void Add(long failingSince, long attemptedAt, long failedAt, string error)
     {
         if (_length == 0) _began = failingSince;
@@ -38,12 +38,14 @@ internal sealed class FailureStreak(TimeSpan giveUp, TimeSpan secondChance)
         _slowInARow = 0;
     }
 
-    /// <summary>When the time of a failed event began to run. Its wait behind the streak counts.</summary>
+    /// <summary>
+    /// The start of a failed event's retry period. Time spent waiting behind earlier failed events counts toward it.
+    /// </summary>
     public long FailingSince(long sentAt, long firstAttempt)
     {
         if (_length == 0) return firstAttempt;
         var since = Math.Min(firstAttempt, WaitingSince(sentAt));
-        // One bad event says little about the subscriber, so the next one survives a passing failure.
+        // One bad event says little about the subscriber, so give the next one time to outlast a transient failure.
         return _length == 1 ? Math.Max(since, firstAttempt - (long)(giveUp - secondChance).TotalMilliseconds) : since;
     }
 

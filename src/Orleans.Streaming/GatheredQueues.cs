@@ -5,19 +5,23 @@ using OrleansKv.Providers;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The queues as a silo writes them. The entries of all silos meet at one grain for each queue, and share its
-/// transactions instead of waiting in turn for the head. Only speed depends on that grain: if it fails or is slow, the
-/// silo stores the entry itself, under the same id. So does a silo that is stopping, since no silo may be left for
-/// that grain, and Orleans logs every call that it cannot place as an error.
+/// Sends a silo's appends through one grain per queue, so that entries from all silos share transactions instead of
+/// contending for the queue's head key. The grain is only an optimization: if it fails or is slow, the silo stores the
+/// entry itself, under the same id. A stopping silo does so too, since no silo may be left to host the grain, and
+/// Orleans logs an error for every call that it cannot place.
 /// </summary>
 internal sealed class GatheredQueues(string name, StoredQueues queues, IGrainFactory grains) : IQueues
 {
-    /// <summary>A larger entry gains nothing from sharing a transaction.</summary>
+    /// <summary>
+    /// The largest entry that is sent through the grain. A larger one gains nothing from sharing a transaction.
+    /// </summary>
     private const int MaxBytes = 64 * 1024;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>After a failure, so that a silo that hangs delays only a few entries.</summary>
+    /// <summary>
+    /// How long the grain is bypassed after a failure, so that a hung silo delays only a few entries.
+    /// </summary>
     private static readonly TimeSpan Bypass = TimeSpan.FromSeconds(5);
 
     private readonly TimeProvider _time = RealTime.Clock;
@@ -67,7 +71,10 @@ internal interface IQueueGatherer : IGrainWithIntegerCompoundKey
 [Reentrant, GrainType("orleanskv.queuegatherer")]
 internal sealed class QueueGatherer(IServiceProvider services) : Grain, IQueueGatherer, IStatelessGrain
 {
-    /// <summary>The sender of an older call has stored the entry itself, and the store may forget its id.</summary>
+    /// <summary>
+    /// The age beyond which a call is rejected. Its sender has stored the entry itself by then, and the store may
+    /// forget the id that prevents a duplicate.
+    /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);
 
     public async Task<bool> TryAppendAsync(byte[] entry, string id, DateTimeOffset sentAt)

@@ -6,13 +6,15 @@ namespace Orleans.Streams;
 /// </summary>
 public interface IStreamDeadLetters
 {
-    /// <summary>All letters; those of one stream in the order of their events.</summary>
+    /// <summary>Lists all dead letters. Those of one stream are in the order of their events.</summary>
     IAsyncEnumerable<StreamDeadLetter> ListAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Appends the events of a letter to their stream, with new tokens, and then deletes the letter.</summary>
     /// <param name="id">The id of the letter.</param>
-    /// <param name="toAllSubscribers">By default only the subscription that failed gets them.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="toAllSubscribers">
+    /// Whether all subscribers get the events. By default, only the subscription that failed does.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>False if there is no such letter.</returns>
     /// <exception cref="InvalidOperationException">That subscription no longer exists. The letter is kept.</exception>
     Task<bool> ResendAsync(string id, bool toAllSubscribers = false, CancellationToken cancellationToken = default);

@@ -5,11 +5,15 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Streaming;
 
 /// <summary>A subscriber that is behind its queue, as the checkpoint stores it and 'kv doctor' reads it.</summary>
-/// <param name="Subscription">Null: all subscribers of the stream, which have not been looked up yet.</param>
-/// <param name="Sequence">With the index, the first event that it may not have received.</param>
+/// <param name="Subscription">
+/// The subscription's id; null stands for all subscribers of a stream that have not been looked up yet.
+/// </param>
+/// <param name="Sequence">
+/// The sequence number of the first batch that the subscriber may not have fully received.
+/// </param>
 internal sealed record Lag(string Stream, Guid? Subscription, long Sequence, int Index)
 {
-    /// <summary>Since when that event has been waiting, in Unix milliseconds; 0 if unknown.</summary>
+    /// <summary>When the first undelivered event began to wait, in Unix milliseconds; 0 if unknown.</summary>
     public long Since { get; init; }
 
     public string? Subscriber { get; init; }
@@ -19,14 +23,18 @@ internal sealed record Lag(string Stream, Guid? Subscription, long Sequence, int
     [JsonIgnore]
     public long Position => Sequence / EventBatch.PerEntry;
 
-    /// <summary>Unlike ToString, it can be reversed for any bytes.</summary>
+    /// <summary>
+    /// Encodes a stream id as text. Unlike StreamId.ToString, the encoding is reversible for any bytes.
+    /// </summary>
     public static string NameOf(StreamId stream) => $"{Encode(stream.Namespace)}/{Encode(stream.Key)}";
 
-    /// <returns>Null if the text is not a name.</returns>
+    /// <returns>The stream id that <see cref="NameOf"/> encoded; null if the text has another form.</returns>
     public static StreamId? StreamOf(string? name) =>
         name?.Split('/') is [var space, { Length: > 0 } key] ? StreamId.Create(Decode(space), Decode(key)) : null;
 
-    /// <summary>A copy without the texts that are only for people.</summary>
+    /// <summary>
+    /// A smaller copy without the subscriber's name and the error text, which are only for diagnosis.
+    /// </summary>
     public Lag Brief() =>
         this with { Subscriber = null, Failure = Failure is null ? null : Failure with { Error = null } };
 
@@ -37,7 +45,9 @@ internal sealed record Lag(string Stream, Guid? Subscription, long Sequence, int
         WebUtility.UrlDecodeToBytes(Encoding.ASCII.GetBytes(part), 0, part.Length);
 }
 
-/// <summary>The event with a sequence number has been failing since a time, in Unix milliseconds.</summary>
+/// <summary>
+/// An event whose delivery keeps failing: its sequence number, since when (Unix milliseconds), and the last error.
+/// </summary>
 internal sealed record EventFailure(long Sequence, long Since, string? Error)
 {
     private const int ErrorLength = 500;

@@ -15,7 +15,9 @@ internal sealed class OrleansInternals : IConfigurationValidator
     private const string Class = "StreamConsumerExtension";
     private const string ObserversField = "allStreamObservers";
 
-    /// <summary>Each with its parameters, or with its type.</summary>
+    /// <summary>
+    /// The required members, each with its expected parameter types, or its type if it is a field or property.
+    /// </summary>
     private static readonly (string Type, string Member, string Shape)[] Needed =
     [
         (Interface, "GetSequenceToken", "GuidId, CancellationToken"),
@@ -33,7 +35,8 @@ internal sealed class OrleansInternals : IConfigurationValidator
     private static readonly Assembly Streaming = typeof(IStreamProvider).Assembly;
     private static readonly FieldInfo? Observers = Find(Class)?.GetField(ObserversField, Any);
 
-    // These are null only if the check fails, and then nothing uses them.
+    // Orleans' internal IStreamConsumerExtension. This and the methods below are null only if the startup check fails,
+    // and are then never used.
     public static Type Extension { get; } = Find(Interface)!;
 
     public static MethodInfo Handshake { get; } = Method("GetSequenceToken");

@@ -1,6 +1,6 @@
 namespace Orleans.Configuration;
 
-/// <summary>Options of a stream provider, under the name of the provider.</summary>
+/// <summary>Options of a stream provider. They are named options, with the provider's name.</summary>
 /// <remarks>An Orleans client whose options name no store sends its events through a silo.</remarks>
 public sealed class OrleansKvStreamOptions : OrleansKvProviderOptions
 {

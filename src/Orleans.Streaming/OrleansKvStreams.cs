@@ -23,12 +23,14 @@ public static class OrleansKvStreams
 {
     private const string PubSubStore = ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME;
 
-    /// <summary>A read waits for events, so this is only the pause after one that found nothing.</summary>
+    /// <summary>The pulling agent's poll period. It can be short, because a read itself waits for events.</summary>
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(5);
 
     /// <summary>Adds the provider, and the grain storage "PubSubStore" unless the silo has one.</summary>
-    /// <param name="name">As grains name it in GetStreamProvider. It is part of the keys.</param>
-    /// <param name="configureStream">For the options of Orleans itself, such as those of the pulling agents.</param>
+    /// <param name="name">The name that grains pass to GetStreamProvider. It is part of the stored keys.</param>
+    /// <param name="configureStream">
+    /// Configures Orleans' own stream options, such as those of the pulling agents.
+    /// </param>
     public static ISiloBuilder AddOrleansKvStreams(
         this ISiloBuilder silo, string name, Action<OrleansKvStreamOptions>? configure = null,
         Action<ISiloPersistentStreamConfigurator>? configureStream = null)
@@ -59,8 +61,10 @@ public static class OrleansKvStreams
 
     /// <summary>Adds the provider to an Orleans client, which can then produce and consume.</summary>
     /// <param name="name">The name that the provider has in the silos.</param>
-    /// <param name="configure">Without nodes or a client in the options, events are sent through a silo.</param>
-    /// <param name="configureStream">For the options of Orleans itself.</param>
+    /// <param name="configure">
+    /// Sets the options. If they name no nodes or client, events are sent through a silo.
+    /// </param>
+    /// <param name="configureStream">Configures Orleans' own stream options.</param>
     public static IClientBuilder AddOrleansKvStreams(
         this IClientBuilder client, string name, Action<OrleansKvStreamOptions>? configure = null,
         Action<IClusterClientPersistentStreamConfigurator>? configureStream = null)
@@ -102,14 +106,14 @@ public static class OrleansKvStreams
         services.AddSingleton<AgentCalls>().AddSingleton<StreamMetrics>()
             .AddSingleton<IConfigurationValidator, OrleansInternals>()
             .AddSingleton<IIncomingGrainCallFilter, UnobservedEvents>();
-        // As the first filter, it runs in the turn in which the agent makes the call.
+        // AgentCalls must be the first filter, so that it runs in the same turn as the agent's call.
         services.Insert(
             0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(s => s.GetRequiredService<AgentCalls>()));
         services.PostConfigure<SystemTextJsonGrainStorageSerializerOptions>(
             options => PubSubSerializer.MakeReadable(options.JsonSerializerOptions));
     }
 
-    /// <summary>The subscriptions are in the store that has the events.</summary>
+    /// <summary>Adds the grain storage for subscriptions, by default in the same store as the events.</summary>
     private static void AddPubSubStore(ISiloBuilder silo, string name) =>
         silo.AddOrleansKvGrainStorage(PubSubStore).Services.AddOptions<OrleansKvStorageOptions>(PubSubStore)
             .PostConfigure<IServiceProvider>((storage, services) =>

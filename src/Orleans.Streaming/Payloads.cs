@@ -4,7 +4,9 @@ using Orleans.Serialization.Utilities;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>Reads what a producer has serialized. Orleans' own error does not name a type that is unknown.</summary>
+/// <summary>
+/// Reads what a producer has serialized. If a type is unknown, the error names it, which Orleans' own error does not.
+/// </summary>
 internal static partial class Payloads
 {
     public static T Read<T>(Serializer serializer, byte[] bytes)
@@ -31,7 +33,9 @@ internal static partial class Payloads
             : null;
     }
 
-    /// <summary>In Orleans' dump of the bytes, a field that has the name of a type, but no type.</summary>
+    /// <summary>
+    /// Matches a field whose type name could not be resolved, in the output of Orleans' BitStreamFormatter.
+    /// </summary>
     [GeneratedRegex("""RuntimeType:  \(name: [^\n]*?TypeName "(.+?)" \(hash""")]
     private static partial Regex Unresolved();
 }

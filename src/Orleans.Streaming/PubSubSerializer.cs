@@ -5,12 +5,14 @@ using Orleans.Storage;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>For the subscriptions in a silo that uses System.Text.Json.</summary>
-/// <param name="former">Orleans' default, for the states from before the silo changed its serializer.</param>
+/// <summary>
+/// Serializes stream subscriptions in a silo that uses System.Text.Json, and still reads the older format.
+/// </summary>
+/// <param name="former">Orleans' default serializer, for states written before the silo switched.</param>
 internal sealed class PubSubSerializer(IGrainStorageSerializer json, IGrainStorageSerializer former)
     : IGrainStorageSerializer
 {
-    /// <summary>Orleans' state of a producer has no constructor that System.Text.Json can use.</summary>
+    /// <summary>Lets System.Text.Json read Orleans' PubSubPublisherState, which has no usable constructor.</summary>
     public static void MakeReadable(JsonSerializerOptions options) => options.TypeInfoResolver =
         (options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(type =>
         {

@@ -5,8 +5,8 @@ using Orleans.Streams;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// A queue as the subscribers at its pulling agent see it: all of the retention, although only a part is in memory. It
-/// knows which entries they still need. Orleans' own caches know neither, so they would lose events in a crash.
+/// A pulling agent's cache of one queue. It offers all retained entries, though only some are in memory, and tracks
+/// which ones subscribers still need. Orleans' own caches do neither, so they would lose events in a crash.
 /// </summary>
 /// <remarks>
 /// Only the agent calls it, one turn at a time. Its calls cannot wait: a cursor that reaches entries which are not in
@@ -17,8 +17,8 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     : IQueueCache
 {
     /// <summary>
-    /// Woken streams that the agent looks up together. After a restart with thousands of lagging subscribers, more
-    /// would overload the store, and new events would wait for all of them.
+    /// The most woken streams whose subscribers the agent looks up at a time. After a restart with thousands of lagging
+    /// subscribers, more would overload the store and delay new events.
     /// </summary>
     private const int Lookups = 32;
 
@@ -28,7 +28,9 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     private readonly List<StreamCursor> _starved = [];
     private readonly HashSet<StreamId> _woken = [];
 
-    /// <summary>Read, and on its way through the agent to <see cref="AddToCache"/>.</summary>
+    /// <summary>
+    /// The page that was read and handed to the agent, until the agent calls <see cref="AddToCache"/>.
+    /// </summary>
     private Page? _offered;
 
     public QueueSubscriptions Subscriptions { get; } = new(log);
@@ -53,7 +55,9 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
         _woken.UnionWith(Subscriptions.StreamsBehind);
     }
 
-    /// <summary>Has the agent run the subscribers of a stream, after looking them up if necessary.</summary>
+    /// <summary>
+    /// Makes the agent resume delivery to a stream's subscribers, after looking them up if necessary.
+    /// </summary>
     public void Wake(StreamId stream)
     {
         if (!Subscriptions.IsPaused(stream, Now) && _woken.Add(stream)) onWanted();
@@ -70,7 +74,7 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
 
     public void Trim(long oldest)
     {
-        // Another reader may be ahead of this one.
+        // Never trim beyond our own end: the checkpoint may come from another reader that is further ahead.
         Oldest = Math.Max(Oldest, Math.Min(oldest, End));
         _segments.RemoveBelow(Oldest);
         foreach (var cursor in _starved.Where(cursor => cursor.Position < Oldest)) cursor.IsStarved = false;
@@ -78,10 +82,10 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     }
 
     /// <summary>
-    /// New entries become visible only in the turn in which the agent looks at them. A cursor that is created in
-    /// between would start after them.
+    /// Holds a newly read page until the agent adds it to the cache. If its entries were visible sooner, a cursor
+    /// created in between would start after them and miss them.
     /// </summary>
-    /// <returns>What the agent has to see.</returns>
+    /// <returns>The batches to hand to the agent.</returns>
     public List<EventBatch> Offer(Page page)
     {
         _offered = page;
@@ -109,14 +113,15 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
         return _starved is [var first, ..] ? _segments.Around(first.Position, End) : null;
     }
 
-    /// <param name="page">The start of what was <see cref="Wanted"/>.</param>
+    /// <summary>Puts older entries back into memory, and wakes the cursors that were waiting for them.</summary>
+    /// <param name="page">The range that <see cref="Wanted"/> returned, or its first part.</param>
     public void Restore(Page page)
     {
         _segments.Insert(page);
         var served = _starved.FindAll(c => c.IsStarved && c.Position >= page.From && c.Position < page.To);
         foreach (var cursor in served) cursor.IsStarved = false;
         _starved.RemoveAll(cursor => !cursor.IsStarved);
-        // They take their batches now, before the next page evicts this one.
+        // Fill the cursors now, before the next page evicts this one.
         _woken.UnionWith(served.Where(cursor => cursor.Fill() || !cursor.IsStarved).Select(cursor => cursor.Stream));
     }
 
@@ -142,12 +147,15 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     }
 
     /// <param name="token">
-    /// The token of a batch that the agent has just read. The tokens of subscribers go to their delivery.
+    /// The token of a batch that the agent has just read. Subscribers' own tokens are handled by
+    /// <see cref="Delivery"/>.
     /// </param>
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token) =>
         Open(streamId, token is null ? Place.At(End) : new(token.SequenceNumber, token.EventIndex));
 
-    /// <summary>For the agent's option InitialSubscriptionStartPosition.</summary>
+    /// <summary>
+    /// Opens a cursor at the oldest or latest event, as the agent's InitialSubscriptionStartPosition option asks.
+    /// </summary>
     public QueueCacheCursorResult<IQueueCacheCursor> TryGetCacheCursorAtPosition(
         StreamId streamId, StreamSubscriptionStartPosition startPosition)
     {

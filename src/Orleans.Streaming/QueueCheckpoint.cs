@@ -3,8 +3,12 @@ using System.Text.Json.Serialization;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>How far a queue has been delivered, and since when. It is stored as JSON.</summary>
-/// <remarks>It lists the lagging subscribers: a key for each would cost a write for each delivery.</remarks>
+/// <summary>
+/// The delivery progress of a queue, with the times that decide when entries may be deleted. Stored as JSON.
+/// </summary>
+/// <remarks>
+/// It includes the lagging subscribers, because a key per subscriber would cost a write per delivery.
+/// </remarks>
 /// <param name="Next">
 /// The first position that may not have reached all its subscribers. A reader of 0.4 starts there, and drops
 /// <see cref="Read"/> and <see cref="Lagging"/> when it writes.
@@ -13,7 +17,9 @@ namespace OrleansKv.Streaming;
 /// <param name="Marks">Earlier values of <paramref name="Next"/> within the retention, the oldest first.</param>
 internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.Mark[] Marks)
 {
-    /// <summary>Marks in one retention: an entry is kept for up to a sixteenth longer.</summary>
+    /// <summary>
+    /// How many progress marks cover one retention period. An entry may thus be kept up to a sixteenth longer.
+    /// </summary>
     private const int Steps = 16;
 
     /// <summary>The most bytes for the lagging subscribers, about 5,000 of them: a value has at most 1 MiB.</summary>
@@ -27,12 +33,12 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
 
     public static readonly QueueCheckpoint Start = new(1, 1, []);
 
-    /// <summary>A new reader starts here: only the lagging subscribers need earlier entries.</summary>
+    /// <summary>The position at which a new reader starts. Only the lagging subscribers need earlier entries.</summary>
     public long? Read { get; init; }
 
     public Lag[]? Lagging { get; init; }
 
-    /// <summary>The first position that no reader has recorded.</summary>
+    /// <summary>The first position that has not been read, according to this checkpoint.</summary>
     [JsonIgnore]
     public long Unread => Read ?? Next;
 
@@ -46,7 +52,10 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
 
     public Value ToValue() => new(JsonSerializer.SerializeToUtf8Bytes(this, Json), Value.Json);
 
-    /// <summary>Lists the subscribers that are furthest behind. Any others hold back the whole queue.</summary>
+    /// <summary>
+    /// Returns a checkpoint that lists the subscribers furthest behind. If some do not fit, its read position is moved
+    /// back to cover them.
+    /// </summary>
     /// <param name="end">The position after the last entry that was read.</param>
     /// <param name="recent">Subscribers from this position on are merely busy, and listed only if they are few.</param>
     /// <returns>This object if nothing has changed.</returns>
@@ -69,6 +78,9 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
             : this with { Read = end, Lagging = [.. listed] };
     }
 
+    /// <summary>
+    /// Records delivery progress, and moves <see cref="Oldest"/> past the entries whose retention has ended.
+    /// </summary>
     /// <param name="needed">
     /// The first position that a subscriber still needs. It is below <see cref="Next"/> while one reads old events.
     /// </param>
@@ -89,6 +101,8 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
         return oldest == Oldest && marks.Length == moved.Marks.Length ? moved : new(moved.Next, oldest, marks);
     }
 
-    /// <summary>The entries below a position had been delivered by a time, in Unix milliseconds.</summary>
+    /// <summary>
+    /// Records that all entries below position Next were delivered by the time By, in Unix milliseconds.
+    /// </summary>
     public sealed record Mark(long Next, long By);
 }

@@ -11,15 +11,17 @@ internal sealed record StoredLetter(
     [property: Id(0)] EventBatch Batch, [property: Id(1)] Guid Subscription, [property: Id(2)] GrainId Subscriber,
     [property: Id(3)] DateTimeOffset At, [property: Id(4)] string Error);
 
-/// <summary>The dead letters of one queue, as its reader writes and bounds them.</summary>
-/// <param name="maxCount">With the bytes, keeps a subscriber that fails at every event from filling the disks.</param>
+/// <summary>Stores the dead letters of one queue, and limits their number and size.</summary>
+/// <param name="maxCount">The most letters kept, so that a subscriber that always fails cannot fill the disks.</param>
 internal sealed class QueueLetters(
     StoredQueues queues, int queue, Serializer serializer, ILogger log, int maxCount = 10_000,
     long maxBytes = 256 * 1024 * 1024)
 {
     private readonly string _prefix = string.Create(CultureInfo.InvariantCulture, $"{queues.DeadLetters}{queue}/");
 
-    /// <summary>How many letters this reader has added, and how many of them were there at the last count.</summary>
+    /// <summary>
+    /// How many letters this reader has added. <c>_counted</c> is its value when the letters were last counted.
+    /// </summary>
     private int _added;
     private int _counted = -1;
     private long _countedAt;
@@ -39,7 +41,9 @@ internal sealed class QueueLetters(
         log.EventSkipped(consumer.Grain, batch.StreamId, batch.SequenceToken, key[queues.DeadLetters.Length..], error);
     }
 
-    /// <returns>False also if the store does not answer.</returns>
+    /// <returns>
+    /// Whether all batches are already dead letters of the subscription; false if the store does not answer.
+    /// </returns>
     public async Task<bool> HasAllAsync(EventBatch[] batches, Guid subscription, CancellationToken cancellation)
     {
         if (IsEmpty) return false;
@@ -50,7 +54,9 @@ internal sealed class QueueLetters(
         return true;
     }
 
-    /// <summary>Counts the letters, and deletes the oldest beyond the bounds. Many are counted less often.</summary>
+    /// <summary>
+    /// Counts the dead letters, and deletes the oldest beyond the limits. The more there are, the less often this runs.
+    /// </summary>
     public async Task TrimAsync(CancellationToken cancellation)
     {
         if (IsEmpty || RealTime.Clock.GetElapsedTime(_countedAt).TotalSeconds < Count / 500) return;

@@ -14,15 +14,19 @@ namespace OrleansKv.Streaming;
 internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 {
     /// <summary>
-    /// Reads that find nothing before the reader waits for the watch again, which reports a busy key only every 15 ms.
+    /// How many empty reads the reader makes before it waits for the watch again. Polling is faster under load, since a
+    /// watch reports a busy key only every 15 ms.
     /// </summary>
     private const int Looks = 2;
 
-    /// <summary>Between two checkpoints: about this much is delivered again after a crash.</summary>
+    /// <summary>
+    /// The interval between checkpoints. Events from about this long before a crash are delivered again.
+    /// </summary>
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A watch follows one replica, which may be cut off. So an idle reader asks a majority this often.
+    /// How often an idle reader reads the queue's head from a majority, since its watch follows one replica, which may
+    /// be cut off. Also how often the checkpoint is reloaded.
     /// </summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(5);
 
@@ -80,7 +84,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>The stop no longer waits for deliveries.</summary>
+    /// <summary>Canceled when a stopping reader no longer waits for deliveries in flight.</summary>
     public CancellationToken Overdue => _overdue.Token;
 
     public bool HasEnded => _stopping.IsCancellationRequested;
@@ -119,7 +123,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         {
             return found; // the agent shuts down, and would log the exception as an error
         }
-        // The agent runs the subscribers of a stream only when it has read something of that stream.
+        // Add an empty batch for each woken stream: the agent serves a stream's subscribers only after reading from it.
         found.AddRange(Cache.TakeWoken().Select(stream => new EventBatch(_serializer)
         {
             Stored = StoredEvents.None(stream),
@@ -133,7 +137,10 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// </summary>
     public Task MessagesDeliveredAsync(IList<IBatchContainer> messages) => Task.CompletedTask;
 
-    /// <summary>The agent begins to shut down. It calls <see cref="Shutdown"/> once its calls have ended.</summary>
+    /// <summary>
+    /// Stops new deliveries when the agent begins to shut down. The agent calls <see cref="Shutdown"/> once its calls
+    /// have ended.
+    /// </summary>
     public void Stop()
     {
         Cache.IsClosed = true;
@@ -141,7 +148,10 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         _stopping.Cancel();
     }
 
-    /// <summary>If the store is slow, the checkpoint is written while the silo deactivates its grains.</summary>
+    /// <summary>
+    /// Saves the final checkpoint, but waits only briefly. A slow write continues while the silo deactivates its
+    /// grains.
+    /// </summary>
     public async Task Shutdown(TimeSpan timeout)
     {
         Dispose();
@@ -149,7 +159,9 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             await SaveAsync().WaitAsync(Grace, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Stores the current places of the subscribers, or logs a failure. Callers share a write.</summary>
+    /// <summary>
+    /// Saves a checkpoint with the subscribers' current positions, or logs a failure. Concurrent callers share a write.
+    /// </summary>
     public async Task SaveAsync()
     {
         await _saving;
@@ -188,7 +200,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             Backlog = Backlog.Of(lags, Cache, head, _readUntil);
             if (!Cache.HasStarted) continue;
             Cache.Trim(Store.Checkpoint.Oldest);
-            // Or the agent would drop them after its StreamInactivityPeriod, and never retry a failed lookup.
+            // Wake lagging streams, or the agent would drop them after StreamInactivityPeriod, and never retry a failed
+            // lookup.
             foreach (var stream in Cache.Subscriptions.StreamsBehind) Cache.Wake(stream);
             // A large checkpoint is written less often.
             if (_saving.IsCompleted && tick % (1 + (Store.Checkpoint.Lagging?.Length ?? 0) / 1000) == 0)
@@ -205,7 +218,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         _savedEnd = end;
         _saving = InBackgroundAsync(async () =>
         {
-            // The previous reader of the queue may have written its last checkpoint late.
+            // Reload first, since the queue's previous reader may have written its last checkpoint late.
             if (HasEnded || _time.GetElapsedTime(_loadedAt) >= Doubt)
             {
                 await Store.LoadCheckpointAsync(CancellationToken.None).ConfigureAwait(false);
@@ -216,8 +229,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     }
 
     /// <summary>
-    /// The checkpoint is read only when the queue has a head. A restore into running silos creates the heads last, so
-    /// the reader then finds the saved checkpoint and all entries.
+    /// Updates the queue's head (its last position), and loads the checkpoint once a head exists. A restore into
+    /// running silos writes the heads last, so the checkpoint and all entries are there by then.
     /// </summary>
     /// <returns>False if the queue has never had an entry.</returns>
     private async Task<bool> FindHeadAsync(CancellationToken cancellation)

@@ -12,17 +12,19 @@ internal sealed record Page(long From, long To, List<EventBatch> Batches);
 /// <summary>One queue in the store, as its reader uses it.</summary>
 /// <remarks>
 /// Calls throw a <see cref="KeyValueException"/> or an <see cref="OrleansException"/> if the store fails. While a queue
-/// moves to another silo it may have two readers; whatever one of them has delivered is delivered.
+/// moves to another silo it may have two readers; a delivery by either one counts.
 /// </remarks>
 internal sealed class QueueStore(StoredQueues queues, int queue, Serializer serializer, ILogger log)
 {
-    /// <summary>The store also ends a page at 4 MiB.</summary>
+    /// <summary>The most entries in one read. The store also ends a page at 4 MiB.</summary>
     private const int PageEntries = 200;
 
     /// <summary>Entries that are deleted together: more would delay the writes of producers.</summary>
     private const int TrimEntries = 100;
 
-    /// <summary>Each second; a queue takes fewer entries than that.</summary>
+    /// <summary>
+    /// The most pages deleted in one trim. With a trim every second, that is faster than a queue can grow.
+    /// </summary>
     private const int TrimPages = 20;
 
     private readonly ProviderStore _store = queues.Store;
@@ -48,13 +50,16 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
             ? SequenceKeys.PositionIn(head.Value) ?? 0
             : 0;
 
-    /// <summary>The last position whenever it has changed. A watch may skip some.</summary>
+    /// <summary>Yields the queue's last position whenever it changes. Intermediate positions may be skipped.</summary>
     public IAsyncEnumerable<long> WatchHeadAsync(CancellationToken cancellation) =>
         _store.Client.WatchAsync(HeadKey, new() { Snapshot = true }, cancellation).OfType<StoreEvent.Put>()
             .Select(head => SequenceKeys.PositionIn(head.Value!) ?? 0);
 
-    /// <param name="to">At most one above a position that the head has had, so that no entry is still to come.</param>
-    /// <param name="looksAhead">Whether to read the entries after that too, as far as they have no gap.</param>
+    /// <summary>Reads one page of entries, which may end before the requested range does.</summary>
+    /// <param name="to">
+    /// The exclusive end: at most one above a known head position, so that all entries in the range have been written.
+    /// </param>
+    /// <param name="looksAhead">Whether to read beyond that end too, up to the first gap.</param>
     public async Task<Page> ReadAsync(long from, long to, bool looksAhead, CancellationToken cancellation)
     {
         var end = looksAhead ? to + PageEntries : to;
@@ -79,7 +84,9 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         return new(from, Math.Max(next, page.Cursor is null ? to : Math.Min(to, from + 1)), batches);
     }
 
-    /// <summary>Whether the queue has reached a sequence number, and has a stream there or just before.</summary>
+    /// <summary>
+    /// Whether the batch with this sequence number, or the one before it in the same entry, belongs to the stream.
+    /// </summary>
     public async Task<bool> HasAsync(StreamId stream, long sequence, CancellationToken cancellation)
     {
         var position = sequence / EventBatch.PerEntry;

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The cursors of a queue, and the places of subscribers that are behind but have no cursor: before the agent has
-/// looked them up, and after it has stopped.
+/// Tracks the cursors of a queue. Also keeps ("parks") the positions of lagging subscribers that have no cursor,
+/// because the agent has not looked them up yet or has stopped.
 /// </summary>
 /// <remarks>
 /// For a new stream the agent opens a cursor, looks up the subscribers, opens and attaches a cursor for each, and
@@ -12,7 +12,10 @@ namespace OrleansKv.Streaming;
 /// </remarks>
 internal sealed class QueueSubscriptions(ILogger log)
 {
-    /// <summary>In milliseconds, between failed lookups. The agent reads nothing during one.</summary>
+    /// <summary>
+    /// The longest retry delay after a failed lookup of subscribers, in milliseconds. A lookup blocks the agent's
+    /// reads.
+    /// </summary>
     private const long LongestPause = 10_000;
 
     private readonly Dictionary<StreamId, OfStream> _streams = [];
@@ -28,9 +31,9 @@ internal sealed class QueueSubscriptions(ILogger log)
     public StreamCursor? Find(StreamId stream, Guid subscription) =>
         _streams.GetValueOrDefault(stream)?.Attached.GetValueOrDefault(subscription);
 
-    /// <summary>The lookup has failed, and it is too early for the next one.</summary>
+    /// <summary>Whether a stream is backing off after a failed lookup of its subscribers.</summary>
     public bool IsPaused(StreamId stream, long now) =>
-        // A longer pause is left from before the clock was set back.
+        // Ignore a pause beyond the maximum: it means that the clock was set back.
         _streams.GetValueOrDefault(stream)?.PausedUntil - now is > 0 and var left && left <= LongestPause;
 
     public void Park(StreamId stream, Lag lag)
@@ -47,6 +50,9 @@ internal sealed class QueueSubscriptions(ILogger log)
         stream.Cursors.Add(stream.Newest = cursor);
     }
 
+    /// <summary>
+    /// Assigns the stream's newest cursor to a subscription, and resumes from its saved position if it has one.
+    /// </summary>
     /// <returns>Null if the subscription already has a cursor.</returns>
     public StreamCursor? Attach(StreamId id, Guid subscription)
     {
@@ -99,7 +105,9 @@ internal sealed class QueueSubscriptions(ILogger log)
 
         public Dictionary<Guid, StreamCursor> Attached { get; } = [];
 
-        /// <summary>The parked lags, by subscription; the empty id stands for all others.</summary>
+        /// <summary>
+        /// The positions of lagging subscribers without a cursor, by subscription. The empty id stands for all others.
+        /// </summary>
         public Dictionary<Guid, Lag> Parked { get; } = [];
 
         /// <summary>How many subscribers the current lookup has found.</summary>

@@ -8,13 +8,13 @@ namespace OrleansKv.Streaming;
 /// </summary>
 internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializer)
 {
-    /// <summary>With its keys, an entry must fit in a transaction of 1 MiB.</summary>
+    /// <summary>The most bytes of events in one call, chosen so that an entry and its keys stay within 1 MiB.</summary>
     public const int MaxBatchBytes = 1_000_000;
 
     /// <summary>Batches share an entry up to this size: a larger one would only delay the first of them.</summary>
     private const int EntryBytes = 256 * 1024;
 
-    /// <summary>Bounds the memory of producers that do not wait.</summary>
+    /// <summary>The most bytes waiting to be written. It bounds memory if producers do not await their calls.</summary>
     private const long MaxWaitingBytes = 64 * 1024 * 1024;
 
     private readonly Lanes<int, Waiter> _lane = new((entry, next) =>
@@ -25,7 +25,7 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
     /// <summary>The bytes of all events so far. Guarded by the lock.</summary>
     private long _added;
 
-    /// <summary>The bytes of all events so far that no longer wait.</summary>
+    /// <summary>The total bytes of the events that have left the waiting list, to be written or failed.</summary>
     private long _taken;
 
     public Task AppendAsync(StoredEvents events)
@@ -57,7 +57,7 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
             var bytes = serializer.SerializeToArray(entry.Select(waiter => waiter.Events).ToArray());
             await queues.AppendAsync(queue, bytes, Providers.ProviderStore.NewId()).ConfigureAwait(false);
             foreach (var waiter in entry) waiter.SetResult();
-            // Lets those producers send their next events first, or they would miss every second entry.
+            // Let the producers just released send their next events, so that those make it into the next entry.
             await Task.Yield();
         }
         catch (Exception e) when (e is not OutOfMemoryException)

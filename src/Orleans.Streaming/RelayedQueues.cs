@@ -4,7 +4,9 @@ using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The queues as an Orleans client reaches them that has no access to the store: through a silo.</summary>
+/// <summary>
+/// Appends to the queues through a silo, for an Orleans client that has no direct access to the store.
+/// </summary>
 internal sealed class RelayedQueues(string name, IGrainFactory grains) : IQueues
 {
     /// <summary>
@@ -30,7 +32,7 @@ internal sealed class RelayedQueues(string name, IGrainFactory grains) : IQueues
         {
             try
             {
-                // A client sends all calls of one grain to the same gateway.
+                // Use another grain for each attempt, because all calls to one grain go through the same gateway.
                 return await call(grains.GetGrain<IStreamRelay>(attempt)).ConfigureAwait(false);
             }
             catch (Exception e) when (attempt < Attempts && e is OrleansException or TimeoutException)

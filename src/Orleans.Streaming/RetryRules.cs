@@ -7,8 +7,8 @@ namespace OrleansKv.Streaming;
 
 /// <summary>When a failed delivery is retried, reported and given up, according to Orleans' options.</summary>
 /// <remarks>
-/// The default is an hour, because an outage easily outlasts Orleans' minute. Without a limit, one bad event would keep
-/// its queue from being trimmed.
+/// By default an event is retried for an hour, because an outage easily outlasts Orleans' default of a minute. Without
+/// a limit, one bad event would keep its queue from being trimmed.
 /// </remarks>
 internal sealed class RetryRules(string provider, IServiceProvider services)
 {
@@ -21,7 +21,10 @@ internal sealed class RetryRules(string provider, IServiceProvider services)
             ? time
             : TimeSpan.MaxValue;
 
-    /// <summary>Orleans' default would give up after a minute, which an outage easily takes.</summary>
+    /// <summary>
+    /// How long an event is retried before it becomes a dead letter: MaxEventDeliveryTime, or an hour if that has
+    /// Orleans' default of a minute, which an outage easily outlasts.
+    /// </summary>
     public TimeSpan GiveUp =>
         Report == StreamPullingAgentOptions.DEFAULT_MAX_EVENT_DELIVERY_TIME ? TimeSpan.FromHours(1) : Report;
 
@@ -34,8 +37,8 @@ internal sealed class RetryRules(string provider, IServiceProvider services)
 }
 
 /// <summary>
-/// Ends the agent's own retries at their first pause. It cannot interrupt a pause when the silo stops, and it reads
-/// nothing while it retries the lookup of a stream's subscribers.
+/// Disables the pulling agent's own retries, by throwing when it asks for a retry delay. The agent cannot interrupt a
+/// retry delay at shutdown, and reads nothing while it retries the lookup of a stream's subscribers.
 /// </summary>
 internal sealed class NoAgentRetries : IMessageDeliveryBackoffProvider
 {

@@ -1,22 +1,29 @@
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The parts of a queue that are in memory. When they take too much, the least recently used one drops its batches and
-/// keeps the hashes of their streams: a subscriber that resumes then reads only the parts that have events for it.
+/// An LRU cache of ranges of a queue. An evicted segment drops its batches but keeps the hashes of their streams, so a
+/// subscriber that resumes reloads only the segments that have events for it.
 /// </summary>
-/// <param name="maxBytes">For the batches. A subscriber that is further behind reads from the store.</param>
+/// <param name="maxBytes">
+/// The memory limit for batches. A subscriber that is further behind reads from the store.
+/// </param>
 internal sealed class Segments(long maxBytes)
 {
     /// <summary>New entries are added to the last segment up to this size.</summary>
     private const int TailBytes = 256 * 1024;
 
-    /// <summary>A gigabyte of the queue or more, in at most a few kilobytes of hashes each.</summary>
+    /// <summary>
+    /// The most segments, including evicted ones. They cover a gigabyte of the queue or more, with at most a few
+    /// kilobytes of hashes each.
+    /// </summary>
     private const int MaxCount = 4096;
 
-    /// <summary>What the objects of a batch take.</summary>
+    /// <summary>The estimated bytes of object overhead for each batch.</summary>
     private const int Overhead = 128;
 
-    /// <summary>In order, without overlaps, and with gaps where nothing has been read.</summary>
+    /// <summary>
+    /// The segments in order of position. They do not overlap, and have gaps where nothing has been read.
+    /// </summary>
     private readonly List<Segment> _all = [];
     private long _bytes;
     private long _uses;
@@ -37,14 +44,16 @@ internal sealed class Segments(long maxBytes)
         return segment.To;
     }
 
-    /// <summary>The positions to read for one that is not in memory.</summary>
+    /// <summary>
+    /// The range to load for a position that is not in memory: its evicted segment, or the rest of its gap.
+    /// </summary>
     /// <param name="end">The position after the newest segment.</param>
     public (long From, long To) Around(long position, long end) =>
         IndexAt(position) is var index && index == _all.Count ? (position, end)
         : _all[index].From > position ? (position, _all[index].From)
         : (_all[index].From, _all[index].To);
 
-    /// <param name="page">Follows everything that was added before.</param>
+    /// <param name="page">New entries, which come after everything that was added before.</param>
     public void Append(Page page)
     {
         if (_all is not [.., { Batches: not null, Bytes: < TailBytes } tail] || tail.To != page.From)
@@ -52,7 +61,7 @@ internal sealed class Segments(long maxBytes)
         Fill(tail, page);
     }
 
-    /// <param name="page">Begins where a range of <see cref="Around"/> begins, and may end earlier.</param>
+    /// <param name="page">Reloaded entries: a range that <see cref="Around"/> returned, or its first part.</param>
     public void Insert(Page page)
     {
         var index = IndexAt(page.From);
@@ -114,7 +123,7 @@ internal sealed class Segments(long maxBytes)
 
         public long To { get; set; } = from;
 
-        /// <summary>Null once they were evicted.</summary>
+        /// <summary>The batches by stream; null after eviction.</summary>
         public Dictionary<StreamId, List<EventBatch>>? Batches { get; set; } = [];
 
         /// <summary>The hashes of the streams of the evicted batches, sorted.</summary>

@@ -5,14 +5,20 @@ using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The keys of one provider: each of its queues is a sequence with a checkpoint.</summary>
-/// <remarks>They are stored, so their form must never change.</remarks>
+/// <summary>
+/// The queues of one stream provider in the store. Each is a sequence of numbered keys, with a checkpoint.
+/// </summary>
+/// <remarks>The keys are persisted, so their format must never change.</remarks>
 internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvStreamOptions options) : IQueues
 {
-    /// <summary>Each queue has a watch, and a node allows 1,000.</summary>
+    /// <summary>
+    /// The most queues of a provider. Each queue uses one of the limited number of watches that a node allows.
+    /// </summary>
     public const int MaxCount = 256;
 
-    /// <summary>Fewer queues put more events into one write; more of them spread the delivery over silos.</summary>
+    /// <summary>
+    /// The default number of queues. Fewer queues batch more events into a write; more spread delivery over silos.
+    /// </summary>
     private const int DefaultCount = 1;
 
     private readonly string _prefix = $"{Applications.Streams}{ProviderKeys.Part(name)}/";
@@ -28,7 +34,10 @@ internal sealed class StoredQueues(string name, ProviderStore store, OrleansKvSt
     public string CheckpointOf(int queue) =>
         string.Create(CultureInfo.InvariantCulture, $"{_prefix}checkpoints/{queue}");
 
-    /// <summary>All producers and readers must agree on it, or events would be reordered or never read.</summary>
+    /// <summary>
+    /// Reads the number of queues, storing it on first use. All producers and readers must agree on it, or events would
+    /// be reordered or never read.
+    /// </summary>
     public async Task<int> CountAsync(CancellationToken cancellation)
     {
         var key = _prefix + "queues";

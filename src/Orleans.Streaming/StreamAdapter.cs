@@ -10,7 +10,8 @@ using OrleansKv.Providers.Notices;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// What Orleans calls of a provider: it has a writer for each queue, and a reader for those of its silo.
+/// The queue adapter that Orleans calls. It has a writer for every queue, and a reader for each queue assigned to this
+/// silo.
 /// </summary>
 internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvider services)
     : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IDisposable
@@ -88,7 +89,8 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     private QueueWriter WriterOf(StreamId stream) => _writers[QueueOf(stream).GetNumericId()];
 
     /// <summary>
-    /// An agent asks for cache and receiver whenever it starts, and only after its last run has ended.
+    /// Returns the queue's reader, or a new one if the last has ended. An agent asks for its cache and receiver at
+    /// every start, always after its previous run has ended.
     /// </summary>
     private QueueReader ReaderOf(QueueId queue)
     {
@@ -101,7 +103,10 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         return _readers[queue] = reader;
     }
 
-    /// <summary>All but the first kind are reported in a turn of the agent that owns the queue.</summary>
+    /// <summary>
+    /// Handles Orleans' streaming diagnostics. All events but SubscriptionRegistered arrive on the scheduler of the
+    /// queue's agent, so they may use its cache.
+    /// </summary>
     private void OnEvent(StreamingEvents.StreamingEvent happened)
     {
         switch (happened)
@@ -127,8 +132,8 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     }
 
     /// <summary>
-    /// An agent learns of a stream's subscribers only when it reads an event of that stream. A subscriber that asks for
-    /// earlier events must not have to wait for a later one.
+    /// Appends an empty batch for a new subscription. An agent looks up a stream's subscribers only when it reads from
+    /// that stream, so a subscriber that wants earlier events would otherwise wait for the next one.
     /// </summary>
     private async Task AnnounceAsync(StreamId stream)
     {

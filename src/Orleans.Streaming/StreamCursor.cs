@@ -3,18 +3,20 @@ using Orleans.Streams;
 namespace OrleansKv.Streaming;
 
 /// <summary>
-/// The place of one subscriber in a queue. The agent takes batches from it, and in the same turn either filters them
-/// out or starts their <see cref="Delivery"/>, which holds the cursor until they have arrived.
+/// The position of one subscriber in a queue. The agent takes batches from it, and in the same turn either filters them
+/// out or starts their <see cref="Delivery"/>, which pins the cursor until they have arrived.
 /// </summary>
 internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place start) : IQueueCacheCursor
 {
-    /// <summary>Taken from the cache, and not given to the agent yet.</summary>
+    /// <summary>The batches that were taken from the cache, and not yet given to the agent.</summary>
     private readonly Queue<EventBatch> _ready = new();
 
-    /// <summary>The place after the batches that are ready.</summary>
+    /// <summary>Where to continue reading the cache, after the batches in <c>_ready</c>.</summary>
     private Place _next = start;
 
-    /// <summary>The stream has no events from there on, so that place may be far behind without harm.</summary>
+    /// <summary>
+    /// Whether the stream has no events from <c>_next</c> on. If so, <c>_next</c> may harmlessly trail the queue's end.
+    /// </summary>
     private bool _isCaughtUp;
 
     private EventBatch? _current;
@@ -25,7 +27,9 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
 
     public StreamId Stream => stream;
 
-    /// <summary>Null for the cursor that the agent keeps while it looks up the subscribers of a stream.</summary>
+    /// <summary>
+    /// The subscription's id; null for the cursor that the agent keeps while it looks up a stream's subscribers.
+    /// </summary>
     public Guid? Subscription { get; set; }
 
     /// <summary>Where a subscriber starts that wants only new events.</summary>
@@ -35,19 +39,23 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
 
     public EventFailure? Failure { get; set; }
 
-    /// <summary>It waits for the entry at its <see cref="Position"/> to be read from the store.</summary>
+    /// <summary>
+    /// Whether the cursor is waiting for the entry at <see cref="Position"/> to be read from the store.
+    /// </summary>
     public bool IsStarved { get; set; }
 
     public long Position => _next.Position;
 
     public bool IsHeld => _held is not null;
 
-    /// <summary>The subscriber has all events before this place.</summary>
+    /// <summary>The delivery position: the subscriber needs no event before it.</summary>
     public Place Place => _held ?? (_ready.TryPeek(out var ready) ? ready.Place
         : _isCaughtUp && Position < cache.End ? Place.At(cache.End)
         : _next);
 
-    /// <summary>A subscriber that has not answered yet may want earlier events.</summary>
+    /// <summary>
+    /// Whether the subscriber may still need events: some are pending, or it is being asked where it wants to start.
+    /// </summary>
     public bool IsBehind => HasEvents || Delivery is { IsAsking: true };
 
     private bool HasEvents => IsHeld || _ready.Count > 0 || !_isCaughtUp;
@@ -67,14 +75,17 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
 
     public void Seek(Place place)
     {
-        // The events of a replay have not been waiting since they were sent.
+        // For a replay, measure the wait from now, not from when the events were sent.
         if (place.IsBefore(Place) && Failure is null) _since = cache.Now;
         if (place.Sequence > Failure?.Sequence) Failure = null;
         _ready.Clear();
         (_next, _held, _isCaughtUp, IsStarved) = (place, null, false, false);
     }
 
-    /// <summary>Unless <see cref="Release"/> follows, the agent gets this batch and the later ones again.</summary>
+    /// <summary>
+    /// Pins the cursor at a batch during its delivery. Unless <see cref="Release"/> follows, the agent gets this batch
+    /// and the later ones again.
+    /// </summary>
     public void Hold(EventBatch first)
     {
         (_held, _since) = (first.Place, Math.Max(_since, first.Stored.SentAt));
@@ -117,14 +128,14 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
         return _ready.Count > 0;
     }
 
-    /// <summary>The entries from this position on have new events of its stream.</summary>
+    /// <summary>Notifies the cursor that its stream has new events at or after this position.</summary>
     public void NoteEventsFrom(long position)
     {
         if (_isCaughtUp && Position < position) _next = Place.At(position);
         _isCaughtUp = false;
     }
 
-    /// <summary>The delivery has already recorded it.</summary>
+    /// <summary>Does nothing, because the Delivery class has already recorded the failure.</summary>
     public void RecordDeliveryFailure()
     {
     }
@@ -140,7 +151,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
     }
 }
 
-/// <summary>The numbers of a token.</summary>
+/// <summary>The position of an event in a queue: the sequence number and event index of its stream token.</summary>
 /// <param name="Index">The index of an event in its batch; 0: the whole batch.</param>
 internal readonly record struct Place(long Sequence, int Index)
 {

@@ -40,10 +40,11 @@ internal sealed class StreamMetrics
     }
 }
 
+/// <summary>The undelivered entries and failing subscriptions of a queue, for metrics.</summary>
 /// <param name="Age">The age of the oldest undelivered event, in seconds.</param>
 internal sealed record Backlog(long Entries, double Age, int Failing)
 {
-    /// <param name="unreadSince">Since when the entries from the end of the cache to the head have waited.</param>
+    /// <param name="unreadSince">When the entries not yet read began to wait, in Unix milliseconds.</param>
     public static Backlog Of(Lag[] lags, QueueCache cache, long head, long unreadSince)
     {
         var needed = Math.Max(cache.Oldest, lags.Select(lag => lag.Position).Append(cache.End).Min());

@@ -16,7 +16,10 @@ internal sealed class UnobservedEvents : IIncomingGrainCallFilter
     private static bool IsOurs(object? batch) =>
         batch is EventBatch or IBatchContainerBatch { BatchContainers: [EventBatch, ..] };
 
-    /// <summary>A grain may attach its observer during the call, or end the subscription.</summary>
+    /// <summary>
+    /// Delivers a batch, and throws if the grain had no observer before or after. Both are checked, because the grain
+    /// may attach its observer or unsubscribe during the call.
+    /// </summary>
     private static async Task DeliverAsync(IIncomingGrainCallContext call)
     {
         var (extension, subscription) = (call.Request.GetTarget()!, (GuidId)call.Request.GetArgument(0)!);

@@ -10,15 +10,15 @@ namespace OrleansKv.Streaming;
 /// </summary>
 internal sealed class UnreadQueues(string provider, QueueStore[] queues, SiloWarnings warnings)
 {
-    /// <summary>Between two looks, each of which reads the head of every queue.</summary>
+    /// <summary>The pause between checks, each of which reads the head of every queue.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <summary>Looks without progress. A queue that moves to another silo is read again sooner.</summary>
+    /// <summary>How many checks without progress are tolerated: enough for a queue to move to another silo.</summary>
     private const int Patience = 3;
 
     private readonly ConcurrentDictionary<int, Stall> _stalls = new();
 
-    /// <summary>For the gauges, which otherwise come from the reader.</summary>
+    /// <summary>The backlogs of the stalled queues, which have no reader to report their metrics.</summary>
     public IEnumerable<(int Queue, Backlog Backlog)> Backlogs =>
         from stall in _stalls
         where stall.Value.Looks > Patience
@@ -47,6 +47,7 @@ internal sealed class UnreadQueues(string provider, QueueStore[] queues, SiloWar
         return true;
     }
 
+    /// <summary>A queue with unread entries, and how long its checkpoint has not moved.</summary>
     /// <param name="Next">The first position that was not read.</param>
     private sealed record Stall(long Next, long Entries, long Since, int Looks);
 }

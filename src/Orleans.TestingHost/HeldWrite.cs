@@ -3,7 +3,7 @@ using OrleansKv.TestingHost.Nodes;
 
 namespace OrleansKv.TestingHost;
 
-/// <summary>A write that <see cref="OrleansKvTestCluster.HoldNextWrite"/> keeps from the store.</summary>
+/// <summary>A write that <see cref="OrleansKvTestCluster.HoldNextWrite"/> delays until the test releases it.</summary>
 public sealed class HeldWrite
 {
     private readonly WriteHold _hold;

@@ -39,7 +39,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
         _clients = builder.Build();
     }
 
-    /// <summary>A, B and C, whether they are running or not.</summary>
+    /// <summary>The nodes A, B and C, whether they are running or not.</summary>
     public IReadOnlyList<OrleansKvTestNode> Nodes { get; }
 
     /// <summary>The first node.</summary>
@@ -68,7 +68,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     public int LostAnswers => _group.Faults.LostAnswers;
 
     /// <summary>Starts an empty cluster, and connects its clients.</summary>
-    /// <param name="logs">Gets the lines of the nodes and the clients; null: nothing is logged.</param>
+    /// <param name="logs">Receives the logs of the nodes and the clients; null turns logging off.</param>
     public static Task<OrleansKvTestCluster> StartAsync(ILoggerFactory? logs = null) => StartAsync(new NodeGroup(logs));
 
     /// <inheritdoc cref="StartAsync(ILoggerFactory?)"/>
@@ -93,9 +93,10 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     /// Ends the next call that writes a key with an unknown outcome, whatever the client's retry policy. Later calls
     /// work, also with the same idempotency key. It affects every client, and also batches and transactions.
     /// </summary>
-    /// <param name="key">As the client names it, in any application; for a push, its prefix.</param>
+    /// <param name="key">The key as the client names it, in any application; for a push, its prefix.</param>
     /// <param name="applied">
-    /// True: the fault waits for a write that commits. False: the next write never reaches the store.
+    /// Whether the write takes effect. If true, the fault hits the next write that commits. If false, the next write
+    /// never reaches the store.
     /// </param>
     public void MakeNextWriteUnknown(string key, bool applied)
     {
@@ -104,10 +105,10 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Keeps the next write of a key from the store until the test releases it, as a slow network would. Reads and
-    /// other writes of the key pass it. The writer's timeouts keep running, so release it within five seconds.
+    /// Delays the next write of a key until the test releases it, as a slow network would. Reads and other writes of
+    /// the key proceed. The writer's timeouts keep running, so release the write within five seconds.
     /// </summary>
-    /// <param name="key">As the client names it, in any application; for a push, its prefix.</param>
+    /// <param name="key">The key as the client names it, in any application; for a push, its prefix.</param>
     public HeldWrite HoldNextWrite(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -119,10 +120,10 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     /// over Orleans and HTTP, and also batches and transactions. Over HTTP, those count if they ask to change the key,
     /// even if a condition fails.
     /// </summary>
-    /// <param name="key">For a push, its prefix.</param>
+    /// <param name="key">The key as the client names it; for a push, its prefix.</param>
     /// <param name="count">
-    /// A client retries by itself, so one lost answer is invisible to its caller. With <see cref="int.MaxValue"/>, the
-    /// outcome is unknown. 0 ends the fault.
+    /// How many answers to drop; 0 ends the fault. A client retries by itself, so its caller does not notice one lost
+    /// answer. With <see cref="int.MaxValue"/>, the outcome is unknown.
     /// </param>
     public void LoseAnswers(string key, int count = 1)
     {
@@ -136,7 +137,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     /// in flight, except for held ones. The leases that this process holds on the cluster's locks age as well, as if
     /// their holders had been paused.
     /// </summary>
-    /// <param name="time">0 or more; at most 100 years in all calls together.</param>
+    /// <param name="time">How far to advance: zero or more, and at most 100 years over all calls.</param>
     public Task AdvanceTimeAsync(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
@@ -166,6 +167,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
         }).ConfigureAwait(false);
     }
 
+    /// <summary>Starts the nodes and connects the clients, on the thread pool.</summary>
     /// <remarks>The nodes must not run in the synchronization context of a test framework.</remarks>
     internal static Task<OrleansKvTestCluster> StartAsync(
         NodeGroup group, JsonSerializerOptions? json = null) => Task.Run(async () =>

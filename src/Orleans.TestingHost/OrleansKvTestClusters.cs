@@ -56,7 +56,10 @@ public static class OrleansKvTestClusters
         .ConfigureHostConfiguration(sources => sources.Add(carrier))
         .AddSiloBuilderConfigurator<Configurator>().AddClientBuilderConfigurator<Configurator>();
 
-    /// <summary>A TestCluster passes nothing but its configuration to a silo.</summary>
+    /// <summary>
+    /// Carries setup callbacks inside a configuration source, since a TestCluster passes only its configuration to a
+    /// silo.
+    /// </summary>
     private sealed class Carrier(Action<ISiloBuilder> serve, Action<IClientBuilder>? connect = null)
         : ConfigurationProvider, IConfigurationSource
     {

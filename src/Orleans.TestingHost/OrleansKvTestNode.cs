@@ -13,13 +13,13 @@ public sealed class OrleansKvTestNode
 
     internal OrleansKvTestNode(NodeGroup group, TestNode node) => (_group, _node) = (group, node);
 
-    /// <summary>"A", "B" or "C".</summary>
+    /// <summary>The node's name: "A", "B" or "C".</summary>
     public string Name => $"{_node.Id}";
 
     /// <summary>The address of its HTTP API, which stays the same across restarts.</summary>
     public Uri Url => new($"http://{_node.Address.Http}");
 
-    /// <summary>False after a kill or a stop, until the restart.</summary>
+    /// <summary>Whether the node is running. False after a kill or a stop, until the restart.</summary>
     public bool IsRunning => _node.HasReplica;
 
     /// <summary>Ends the node without notice: calls in flight lose their connections. Its folder is kept.</summary>

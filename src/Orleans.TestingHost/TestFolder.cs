@@ -3,8 +3,8 @@ using System.IO.Compression;
 namespace OrleansKv.TestingHost;
 
 /// <summary>
-/// The data folder of a node in an application's test cluster. Orleans does not say when such a cluster ends. So that
-/// no folder is left behind, the files wait in memory while the node is closed.
+/// Keeps a test node's data folder as a zip in memory while the node is closed. Orleans does not say when a test
+/// cluster ends, so a folder on disk would be left behind.
 /// </summary>
 internal sealed class TestFolder
 {

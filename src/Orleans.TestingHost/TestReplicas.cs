@@ -18,7 +18,7 @@ internal sealed class TestReplicas
     private readonly TestFolder[] _folders;
     private readonly SortedSet<int> _free;
 
-    /// <summary>The peer ports of all nodes are followed by their HTTP ports.</summary>
+    /// <summary>The first of the reserved ports: the peer ports of all nodes, followed by their HTTP ports.</summary>
     private readonly int _firstPort;
 
     public TestReplicas(int silos, ITestClusterPortAllocator ports)
@@ -30,10 +30,13 @@ internal sealed class TestReplicas
 
     private int FirstHttpPort => _firstPort + _folders.Length;
 
-    /// <summary>Overrides the application's own UseOrleansKv, whether that is called before or after.</summary>
+    /// <summary>
+    /// Configures a silo to use this store. Overrides the application's own UseOrleansKv, in either order of calls.
+    /// </summary>
     public void Serve(ISiloBuilder silo)
     {
-        // The container disposes them in reverse order, so the node is closed before its place is left.
+        // The container disposes services in reverse order, so the node closes before its replica is freed for another
+        // silo.
         silo.Services.AddSingleton<IOptions<OrleansKvEmbeddedOptions>>(_ => Take())
             .AddSingleton(s => ActivatorUtilities.CreateInstance<EmbeddedNode>(s, Waits.Time))
             .AddKeyedSingleton<IHostedService>(
@@ -72,7 +75,7 @@ internal sealed class TestReplicas
         }
     }
 
-    /// <summary>The hold of a silo on a replica, until the silo's host is disposed.</summary>
+    /// <summary>A silo's options, which also reserve its replica until the silo's host is disposed.</summary>
     private sealed class Place(TestReplicas store, int index, OrleansKvEmbeddedOptions options)
         : IOptions<OrleansKvEmbeddedOptions>, IDisposable
     {

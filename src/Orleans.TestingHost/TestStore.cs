@@ -44,10 +44,10 @@ internal sealed class TestStore
         }
     }
 
-    /// <summary>The time from the first silo to the last.</summary>
+    /// <summary>One run of the store's node, from the start of the first silo until the last is disposed.</summary>
     private sealed class Opening
     {
-        /// <param name="closed">The end of the opening before this one.</param>
+        /// <param name="closed">Completes when the previous run has closed and saved its files.</param>
         public Opening(TestFolder files, Task closed)
         {
             var folder = TestFolder.Create();

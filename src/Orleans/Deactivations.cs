@@ -6,19 +6,22 @@ using Orleans.Configuration;
 namespace OrleansKv.Providers;
 
 /// <summary>
-/// The grains that this silo is deactivating, and those that it has yet to deactivate. Orleans deactivates any number
-/// of them together, also in a silo that keeps running, and drops their states even if their last writes fail.
+/// Tracks this silo's active and deactivating grains, to detect lost state. Orleans deactivates any number of grains
+/// together, even in a running silo, and drops their states even if their final writes fail.
 /// </summary>
 internal sealed class Deactivations(
     IServiceProvider services, IOptions<GrainCollectionOptions> options, StopDeadline deadline)
     : IActivationWorkingSetObserver
 {
     /// <summary>
-    /// A key in the request context of a silo that has grains deactivated because the store ends with it.
+    /// The request context key that marks a deactivation requested by a stopping node whose exit will leave the store
+    /// without a majority.
     /// </summary>
     public const string StoreEnds = "OrleansKv.StoreEnds";
 
-    /// <summary>The timer with which Orleans abandons a deactivation has a coarser clock, and may fire early.</summary>
+    /// <summary>
+    /// A margin on the deactivation timeout. Orleans' timer uses a coarser clock, and may fire early.
+    /// </summary>
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(20);
 
     private readonly ConcurrentDictionary<ActivationId, (long Since, bool IsForStoreEnd)> _open = new();
@@ -33,7 +36,10 @@ internal sealed class Deactivations(
     /// <summary>The activated grains that may have a state, and whose deactivation has not ended.</summary>
     public IEnumerable<GrainId> Active => _active.Keys.OfType<IGrainContext>().Select(grain => grain.GrainId);
 
-    /// <summary>Whether a stopping node must keep its replica for these grains.</summary>
+    /// <summary>
+    /// Whether grains are still deactivating at the request of a stopping node, which must keep its replica running
+    /// until they finish.
+    /// </summary>
     public bool NeedEndingStore => Volatile.Read(ref _forStoreEnd) > 0;
 
     /// <summary>The timestamp at which the deactivation of the calling grain began; null if it has not.</summary>
@@ -43,22 +49,30 @@ internal sealed class Deactivations(
             ? open.Since
             : null;
 
-    /// <summary>Resolved late: it depends on the catalog, which depends on this.</summary>
+    /// <summary>
+    /// Finds the calling grain. Resolved lazily to avoid a dependency cycle through Orleans' catalog.
+    /// </summary>
     private IGrainContextAccessor Grains => field ??= services.GetRequiredService<IGrainContextAccessor>();
 
-    /// <summary>Whether Orleans still waits for a deactivation that began then.</summary>
+    /// <summary>Whether a deactivation that began at this timestamp is still within Orleans' timeout.</summary>
     public bool HasTimeLeft(long since) => RealTime.Clock.GetElapsedTime(since) < options.Value.DeactivationTimeout;
 
     public bool IsForStoreEnd(ActivationId activation) =>
         NeedEndingStore && _open.TryGetValue(activation, out var open) && open.IsForStoreEnd;
 
-    /// <summary>The providers activate grains too; a stopping node uses Orleans' management grain.</summary>
+    /// <summary>
+    /// Tracks a new activation, except for the stateless grains that OrleansKv itself uses, including Orleans'
+    /// management grain.
+    /// </summary>
     public void OnAdded(IActivationWorkingSetMember member)
     {
         if (member is not IGrainContext { GrainInstance: IStatelessGrain or IManagementGrain }) _active[member] = true;
     }
 
-    /// <summary>Orleans calls this within the request that causes the deactivation.</summary>
+    /// <summary>
+    /// Records the start of a deactivation. Orleans calls this within the request that caused it, so that request's
+    /// context is available.
+    /// </summary>
     public void OnDeactivating(IActivationWorkingSetMember member)
     {
         var isForStoreEnd = RequestContext.Get(StoreEnds) is true;

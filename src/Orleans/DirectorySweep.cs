@@ -5,16 +5,25 @@ namespace OrleansKv.Providers;
 /// <summary>Removes the entries of dead silos from a grain directory. It reads the whole directory.</summary>
 internal static class DirectorySweep
 {
-    /// <summary>Concurrent deletes: enough to share commits, and few beside the application's.</summary>
+    /// <summary>The most concurrent deletes: enough to share commits, without crowding out the application.</summary>
     private const int Deletes = 16;
 
-    /// <summary>A claim expires, in case its silo dies during the sweep.</summary>
+    /// <summary>
+    /// Options for the key with which a silo claims a sweep. It expires in case the silo dies meanwhile.
+    /// </summary>
     private static readonly WriteOptions Claim = WriteOptions.IfAbsent with { TimeToLive = TimeSpan.FromMinutes(1) };
 
-    /// <summary>Sweeps unless other silos have claimed all of the reasons, and are sweeping for them.</summary>
-    /// <param name="cluster">What the keys of the cluster begin with.</param>
-    /// <param name="reasons">What all silos would sweep for, such as the address of a silo that has died.</param>
-    /// <param name="isDead">Is given the silo of an entry, and the version of the table when it was registered.</param>
+    /// <summary>
+    /// Deletes the entries of dead silos. First claims one key per reason, and does nothing if other silos hold all of
+    /// those keys, since they are already sweeping.
+    /// </summary>
+    /// <param name="cluster">The key prefix of the cluster.</param>
+    /// <param name="reasons">
+    /// The events that call for a sweep, named alike by all silos, such as a dead silo's address.
+    /// </param>
+    /// <param name="isDead">
+    /// Decides whether to delete an entry, given its silo and the membership version at its registration.
+    /// </param>
     public static async Task RunAsync(
         ProviderStore store, string cluster, IEnumerable<string> reasons,
         Func<SiloAddress, MembershipVersion, bool> isDead, CancellationToken cancellation)

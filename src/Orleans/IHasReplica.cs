@@ -1,8 +1,8 @@
 namespace OrleansKv.Providers;
 
-/// <summary>A client in the process of a node.</summary>
+/// <summary>A store client that runs in the same process as a node, and can read its replica directly.</summary>
 internal interface IHasReplica
 {
-    /// <summary>Reads that node's replica alone, which costs no message and may be out of date.</summary>
+    /// <summary>Reads a key from the local replica only. This needs no network call, but may be stale.</summary>
     ValueTask<ReadResult> PeekAsync(string key);
 }

@@ -6,7 +6,7 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers;
 
-/// <summary>One key for each active grain, changed only by compare-and-set.</summary>
+/// <summary>An Orleans grain directory with one key for each active grain, changed only by compare-and-set.</summary>
 /// <remarks>
 /// <para>
 /// Only the compare-and-set of a registration decides where a grain lives. So whatever leads up to it may rest on a
@@ -18,20 +18,27 @@ namespace OrleansKv.Providers;
 /// </para>
 /// <para>There is no index by silo, which would cost each activation a second write.</para>
 /// </remarks>
-/// <param name="sweepDelay">A sweep waits until no entry of a dead silo has been met for this long.</param>
+/// <param name="sweepDelay">
+/// How long this silo must go without seeing a dead silo's entry before it deletes the remaining ones.
+/// </param>
 internal sealed class KeyValueGrainDirectory(
     ProviderStore store, TimeSpan sweepDelay, IServiceProvider services, ILogger<KeyValueGrainDirectory> logger)
     : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>In multiples of the delay: a sweep waits no longer, even if entries are still being reused.</summary>
+    /// <summary>
+    /// The longest that a sweep is postponed while entries are being reused, in multiples of the sweep delay.
+    /// </summary>
     private const int LongestDelay = 30;
 
     private readonly string _cluster = ProviderKeys.Cluster(store.ClusterId);
 
-    /// <summary>The grains that this silo has deactivated for such an end, and that still have their entries.</summary>
+    /// <summary>
+    /// The grains that were deactivated because this silo or the store is stopping, and whose directory entries were
+    /// left in place.
+    /// </summary>
     private readonly ConcurrentDictionary<GrainId, GrainAddress> _left = new();
 
-    /// <summary>The timestamp at which this silo last met the entry of a dead one; 0: never.</summary>
+    /// <summary>The timestamp at which this silo last saw a dead silo's entry; 0 if never.</summary>
     private long _metDeadAt;
 
     private bool MeetsDead =>
@@ -42,8 +49,8 @@ internal sealed class KeyValueGrainDirectory(
     private SiloAddress Self => field ??= services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
     /// <summary>
-    /// Orleans reports only the deaths that it sees. The entries of silos that stopped or crashed together are removed
-    /// when the next one has started.
+    /// Schedules a sweep of dead silos' entries at startup. Orleans reports only the deaths that a running silo sees,
+    /// so it misses silos that all stopped or crashed together.
     /// </summary>
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(KeyValueGrainDirectory), ServiceLifecycleStage.Active, _ =>
@@ -77,7 +84,8 @@ internal sealed class KeyValueGrainDirectory(
         GrainAddress address, GrainAddress? previousAddress, CancellationToken cancellationToken)
     {
         var (key, value) = (KeyOf(address.GrainId), JsonRows.Encode(DirectoryRow.Of(address)));
-        // Without a replica, a read pays only while most grains have entries, as after a restart.
+        // Without a local replica, reading before the write is worthwhile only while most grains already have entries,
+        // as after a restart.
         var found = store.Client is IHasReplica || !MeetsDead
             ? await PeekAsync(key) as ReadResult.Found
             : await store.GetAsync(key, cancellationToken);
@@ -100,6 +108,9 @@ internal sealed class KeyValueGrainDirectory(
         else await RemoveAsync(address, cancellationToken);
     }
 
+    /// <summary>
+    /// Finds a grain's activation, ignoring dead silos. With a local replica, it may miss a recent registration.
+    /// </summary>
     /// <remarks>
     /// A stopping silo looks up a grain that it has deactivated when it gets a call for it. Then the entry must go, so
     /// that the call is forwarded to a new activation.
@@ -111,7 +122,8 @@ internal sealed class KeyValueGrainDirectory(
             await RemoveAsync(left, cancellationToken);
             _left.TryRemove(grainId, out _);
         }
-        // If "nowhere" is out of date, the registration of a new activation fails, and Orleans forwards the call.
+        // The local replica is trusted if it shows no live entry. If that is stale, the registration of a new
+        // activation fails, and Orleans forwards the call.
         var key = KeyOf(grainId);
         var guess = await PeekAsync(key);
         return guess is null or ReadResult.Unavailable || ShowLive(grainId, guess as ReadResult.Found) is not null
@@ -119,7 +131,10 @@ internal sealed class KeyValueGrainDirectory(
             : null;
     }
 
-    /// <summary>Every silo calls this for every death. One claims the sweep, and the others skip it.</summary>
+    /// <summary>
+    /// Removes the entries of dead silos. Orleans calls this on every silo; one claims the work, and the others skip
+    /// it.
+    /// </summary>
     public Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken) => SweepAsync(
         siloAddresses.Select(silo => silo.ToParsableString()), (silo, _) => siloAddresses.Contains(silo),
         cancellationToken);
@@ -127,7 +142,8 @@ internal sealed class KeyValueGrainDirectory(
     private static GrainAddress? Show(GrainId grain, ReadResult.Found? found) =>
         found is null ? null : JsonRows.Decode<DirectoryRow>(found.Value).ToAddress(grain);
 
-    /// <returns>Null also for a silo that Orleans takes for dead.</returns>
+    /// <summary>Decodes a directory entry, and records the time if it belongs to a dead silo.</summary>
+    /// <returns>Null if there is no entry, or Orleans considers its silo dead.</returns>
     private GrainAddress? ShowLive(GrainId grain, ReadResult.Found? found)
     {
         if (Show(grain, found) is not { } address) return null;
@@ -154,6 +170,7 @@ internal sealed class KeyValueGrainDirectory(
             && !await store.DeleteAsync(key, found!.Revision, cancellation));
     }
 
+    /// <summary>Waits until entries of dead silos are no longer being reused, then deletes the rest.</summary>
     /// <remarks>
     /// A failure is only logged: after an exception Orleans would never call again. The entries that are left only take
     /// space.

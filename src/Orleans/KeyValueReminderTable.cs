@@ -2,14 +2,16 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers;
 
-/// <summary>One key for each reminder, in the order of the hashes of their grains. The ETag is the revision.</summary>
+/// <summary>
+/// Orleans' reminder table, with one key for each reminder, sorted by grain hash. The ETag is the key's revision.
+/// </summary>
 #pragma warning disable CA1001 // the semaphore has no wait handle
 internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTable
 #pragma warning restore CA1001
 {
     /// <summary>
-    /// Whenever a silo joins or leaves, every silo reads its 30 ranges at once. Over HTTP, each would open a connection
-    /// to every node that it tries, and the TLS handshakes would delay the requests of grains.
+    /// The most hash ranges that are read concurrently. Whenever a silo joins or leaves, every silo reads all its 30
+    /// ranges. Over HTTP, each read would open its own connections, and the TLS handshakes would delay grains.
     /// </summary>
     public const int ConcurrentRanges = 3;
 
@@ -36,7 +38,9 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
         await store.ListAsync(ProviderKeys.RemindersOf(grainId), cancellationToken).Select(Show)
             .ToListAsync(cancellationToken));
 
-    /// <summary>The range is (begin, end]. It wraps around unless begin is below end.</summary>
+    /// <summary>
+    /// Reads the reminders whose grain hash is in (begin, end]. The range wraps around unless begin is below end.
+    /// </summary>
     public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
     {
         var entries = begin < end
@@ -94,13 +98,15 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
         };
     }
 
-    /// <summary>In a key, '/' follows the hash. '0' is the next character, so it ends the keys of that hash.</summary>
+    /// <summary>
+    /// A bound just above all keys with this hash. In those keys '/' follows the hash, and '0' is the next character.
+    /// </summary>
     private static string? After(uint? hash) => hash is { } known ? ProviderKeys.RemindersAt(known) + '0' : null;
 
     private IAsyncEnumerable<KeyEntry> Between(uint? after, uint? last, CancellationToken cancellation) =>
         store.ListAsync(
             new KeyRange { Prefix = ProviderKeys.Reminders, From = After(after), To = After(last) }, cancellation);
 
-    /// <summary>With the whole id of the grain, which the key may have shortened.</summary>
+    /// <summary>A stored reminder. It includes the full grain id, because the key may hold a shortened one.</summary>
     private sealed record Row(string Type, string Key, string Name, DateTime StartAt, TimeSpan Period);
 }

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace OrleansKv.Providers;
 
-/// <summary>The grains that may have lost their last states, until that has been reported.</summary>
+/// <summary>
+/// Collects the grains whose state may not have been saved at deactivation, until the loss is reported.
+/// </summary>
 internal sealed class LostStates
 {
     /// <summary>
@@ -22,7 +24,7 @@ internal sealed class LostStates
 
     public bool IsEmpty => Volatile.Read(ref _entries) == 0;
 
-    /// <summary>Orleans has not waited for the end of the grain's deactivation.</summary>
+    /// <summary>Records that Orleans stopped waiting before the grain finished deactivating.</summary>
     public void NoteCutShort(GrainId grain) => Add(_cutShort, grain, true);
 
     public void NoteFailure(string key, GrainId grain, Exception failure)
@@ -36,12 +38,13 @@ internal sealed class LostStates
         if (!IsEmpty) Remove(_unwritten, key);
     }
 
-    /// <param name="active">Grains that will not be deactivated any more.</param>
+    /// <summary>Summarizes the losses that have not been reported yet.</summary>
+    /// <param name="active">Grains that are still active, and count as lost because the silo is exiting.</param>
     /// <param name="openWrites">Writes that have got no answer; most belong to grains that are counted anyway.</param>
     /// <returns>Null if nothing was lost.</returns>
     public Loss? Count(IEnumerable<GrainId> active, int openWrites)
     {
-        // First, because a grain moves from there to the table.
+        // Read the active grains first: one that moves to _cutShort meanwhile would otherwise be missed.
         var late = active.ToHashSet();
         late.UnionWith(_cutShort.Keys);
         var unwritten = _unwritten.ToArray();
@@ -57,7 +60,7 @@ internal sealed class LostStates
             late, [.. unwritten.Select(state => state.Key)]);
     }
 
-    /// <summary>The loss has been reported, and is not counted again.</summary>
+    /// <summary>Removes a reported loss, so that it is not counted again.</summary>
     public void Forget(Loss loss)
     {
         foreach (var grain in loss.Late) Remove(_cutShort, grain);
@@ -76,6 +79,7 @@ internal sealed class LostStates
         if (table.TryRemove(key, out _)) Interlocked.Decrement(ref _entries);
     }
 
+    /// <summary>A summary of the grains that may have lost their states.</summary>
     /// <param name="Details">One or two sentences with the causes.</param>
     /// <param name="Keys">The keys of the states whose writes failed.</param>
     public sealed record Loss(int Grains, string Details, IReadOnlySet<GrainId> Late, string[] Keys);

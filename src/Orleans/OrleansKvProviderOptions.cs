@@ -16,7 +16,9 @@ public abstract class OrleansKvProviderOptions
     {
     }
 
-    /// <summary>Nodes of the store, preferably all, as "host:port" or a URL. The list of <see cref="Http"/>.</summary>
+    /// <summary>
+    /// The nodes of the store, preferably all, as "host:port" or a URL. A shortcut for the Nodes of <see cref="Http"/>.
+    /// </summary>
     public IList<string> Nodes => Http.Nodes;
 
     /// <summary>The options of the provider's own client: nodes, TLS, token and retries.</summary>
@@ -35,17 +37,21 @@ public sealed class OrleansKvClusteringOptions : OrleansKvProviderOptions;
 /// <summary>Options of the reminder table.</summary>
 public sealed class OrleansKvReminderOptions : OrleansKvProviderOptions;
 
-/// <summary>Options of a grain directory, under the name of the directory.</summary>
+/// <summary>Options of a grain directory. They are named options, with the directory's name.</summary>
 public sealed class OrleansKvDirectoryOptions : OrleansKvProviderOptions
 {
-    /// <summary>How long no entry of a dead silo must have been reused before the rest are deleted.</summary>
+    /// <summary>
+    /// How long after the last reuse of a dead silo's directory entry the remaining ones are deleted.
+    /// </summary>
     internal TimeSpan SweepDelay { get; set; } = TimeSpan.FromSeconds(20);
 }
 
-/// <summary>Options of a grain storage provider, under the name of the provider.</summary>
+/// <summary>Options of a grain storage provider. They are named options, with the provider's name.</summary>
 public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorageProviderSerializerOptions
 {
-    /// <summary>Default: the serializer registered under the provider's name, else the silo's.</summary>
+    /// <summary>
+    /// The serializer for states. Default: the one registered under the provider's name, or else the silo's.
+    /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>
@@ -61,14 +67,16 @@ public sealed class OrleansKvStorageOptions : OrleansKvProviderOptions, IStorage
     public string? FormerStorage { get; set; }
 
     /// <summary>
-    /// Gives this storage keys of its own, so that a grain may have states of one name here and in another storage: 1
-    /// to 63 ASCII letters, digits, hyphens, underscores and dots. Null, the default: the keys that all storages share.
-    /// States that were stored under another value are not found.
+    /// Gives this storage separate keys, so that a grain can use the same state name here and in another storage. Use 1
+    /// to 63 ASCII letters, digits, hyphens, underscores and dots. With null, the default, all storages share their
+    /// keys. After a change of this option, states that were stored earlier are not found.
     /// </summary>
     public string? KeySpace { get; set; }
 }
 
-/// <summary>Options of a transactional state storage provider, under the name of the provider.</summary>
+/// <summary>
+/// Options of a transactional state storage provider. They are named options, with the provider's name.
+/// </summary>
 public sealed class OrleansKvTransactionalStateOptions : OrleansKvProviderOptions, IStorageProviderSerializerOptions
 {
     /// <inheritdoc cref="OrleansKvStorageOptions.GrainStorageSerializer"/>

@@ -6,24 +6,32 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Providers;
 
-/// <summary>The keys in the range of an application. They are stored, so their form must never change.</summary>
+/// <summary>
+/// Builds the keys that the Orleans providers use. The keys are persisted, so their format must never change.
+/// </summary>
 internal static class ProviderKeys
 {
-    /// <summary>Is read to find out whether the store answers, and never written.</summary>
+    /// <summary>A key that is read to check that the store answers. It is never written.</summary>
     public const string Probe = "probe";
 
     public const string Reminders = Applications.Reminders;
 
-    /// <summary>No key has more than three parts of this size, so it fits the limit of an application.</summary>
+    /// <summary>
+    /// The most bytes in one segment of a key. No key has more than three such segments, so every key fits the store's
+    /// limit.
+    /// </summary>
     private const int PartBytes = 256;
 
-    /// <summary>Stands before the hash of a part that is too long. Escaping never produces it.</summary>
+    /// <summary>The marker before the hash in a shortened key segment. Escaping never produces it.</summary>
     private const string Shortened = "%%";
 
     private static readonly SearchValues<byte> Plain = SearchValues.Create(
         [.. Enumerable.Range(' ', '~' - ' ' + 1).Where(c => c is not ('%' or '/')).Select(c => (byte)c)]);
 
-    /// <summary>The service id if it is a valid name; otherwise its letters and digits, and a hash of it.</summary>
+    /// <summary>
+    /// The application name for a service id: the id itself if it is a valid name, otherwise its letters and digits
+    /// followed by a hash.
+    /// </summary>
     public static string Application(string serviceId)
     {
         if (Applications.IsName(serviceId)) return serviceId;
@@ -35,25 +43,33 @@ internal static class ProviderKeys
     public static string State(GrainId grain, string stateName, string? space = null) =>
         $"{States(space)}{Part(grain.Type.AsSpan())}/{Part(grain.Key.AsSpan())}/{Part(stateName)}";
 
-    /// <summary>The marker that keeps a state from being copied from a former storage again.</summary>
+    /// <summary>
+    /// The key that marks a state as migrated, so that it is not copied from the former storage again.
+    /// </summary>
     public static string Migrated(string state) => Applications.Migrated + state;
 
     public static string StatesOf(GrainType type, string? space) => $"{States(space)}{Part(type.AsSpan())}/";
 
-    /// <summary>Whether a part cannot be turned back into what it stands for.</summary>
+    /// <summary>
+    /// Whether a key segment was shortened with a hash, so that its original text cannot be recovered.
+    /// </summary>
     public static bool IsShortened(string part) => part.Contains(Shortened, StringComparison.Ordinal);
 
-    /// <summary>The hash comes first, so that the reminders that a silo owns are ranges of keys.</summary>
+    /// <summary>
+    /// The key prefix of the reminders with a grain hash. The hash comes first, so that a silo's hash ranges are key
+    /// ranges.
+    /// </summary>
     public static string RemindersAt(uint hash) => $"{Reminders}{hash:x8}";
 
     public static string RemindersOf(GrainId grain) => $"{RemindersAt(grain.GetUniformHashCode())}/{Of(grain)}/";
 
     public static string Reminder(GrainId grain, string name) => RemindersOf(grain) + Part(name);
 
-    /// <summary>Everything below it describes running silos, and a restore leaves it out.</summary>
+    /// <summary>The key prefix of a cluster. Its keys describe running silos, so a restore skips them.</summary>
     public static string Cluster(string clusterId) => $"{Applications.Transient}{Part(clusterId)}/";
 
-    /// <param name="cluster">From <see cref="Cluster"/>, as for the next three.</param>
+    /// <summary>The key of a cluster's membership table.</summary>
+    /// <param name="cluster">The prefix from <see cref="Cluster"/>, here and in the methods below.</param>
     public static string Members(string cluster) => $"{cluster}members";
 
     public static string Leases(string cluster) => $"{cluster}leases/";
@@ -66,7 +82,7 @@ internal static class ProviderKeys
 
     public static string Of(GrainId grain) => $"{Part(grain.Type.AsSpan())}/{Part(grain.Key.AsSpan())}";
 
-    /// <summary>Text stays readable; '/', '%', control characters and bytes that are not UTF-8 become %XX.</summary>
+    /// <summary>Escapes bytes for use in a key: '/', '%', control characters and invalid UTF-8 become %XX.</summary>
     public static string Escape(ReadOnlySpan<byte> bytes)
     {
         if (!bytes.ContainsAnyExcept(Plain)) return Encoding.ASCII.GetString(bytes);
@@ -104,7 +120,9 @@ internal static class ProviderKeys
 
     private static string States(string? space) => string.IsNullOrEmpty(space) ? "state/" : $"state.{space}/";
 
-    /// <summary>A part that is too long keeps its start, and ends with the SHA-256 of all of it.</summary>
+    /// <summary>
+    /// Escapes one segment of a key. If it is too long, truncates it and appends the SHA-256 of the whole.
+    /// </summary>
     private static string Part(ReadOnlySpan<byte> bytes)
     {
         var text = Escape(bytes);

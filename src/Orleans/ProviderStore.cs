@@ -18,13 +18,18 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     private readonly ClusterOptions _ids;
     private readonly Lazy<IKeyValueClient> _client;
 
-    /// <summary>Null if the program supplies the client.</summary>
+    /// <summary>
+    /// The client that this object created and must dispose; null if the program supplies the client.
+    /// </summary>
     private readonly HttpKeyValueClient? _own;
 
-    /// <summary>Grains keep their states or reminders here, which a stopping silo must not drop.</summary>
+    /// <summary>
+    /// Whether this provider holds data of grains, such as states or reminders. If so, its calls are retried throughout
+    /// a deactivation or shutdown.
+    /// </summary>
     private readonly bool _holdsState;
 
-    /// <param name="provider">For messages, such as "grain storage 'Default'".</param>
+    /// <param name="provider">The provider's name in messages, such as "grain storage 'Default'".</param>
     /// <exception cref="OrleansConfigurationException">The options are not valid.</exception>
     public ProviderStore(string provider, OrleansKvProviderOptions options, IServiceProvider services)
     {
@@ -38,17 +43,17 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         else _client = new(_own = Connect(options.Http, application, services));
     }
 
-    /// <summary>For a caller that handles the exceptions of the client itself.</summary>
+    /// <summary>The underlying client. Its exceptions are not translated, so the caller must handle them.</summary>
     public IKeyValueClient Client => _client.Value;
 
-    /// <summary>For messages, such as "OrleansKv grain storage 'Default'".</summary>
+    /// <summary>The provider's name in messages, such as "OrleansKv grain storage 'Default'".</summary>
     public string Name => _provider;
 
     public SiloStop Stop { get; }
 
     public StorageFailures Failures { get; }
 
-    /// <exception cref="OrleansConfigurationException">The program has not set it.</exception>
+    /// <exception cref="OrleansConfigurationException">The program has not set a cluster id.</exception>
     public string ClusterId => Named(_ids.ClusterId, nameof(_ids.ClusterId), isShared: _own is not null);
 
     /// <returns>A copy of the options that the program gave to the client of that name; null if it gave none.</returns>
@@ -58,7 +63,9 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             ? services.GetRequiredService<IOptionsFactory<OrleansKvHttpOptions>>().Create(name)
             : null;
 
-    /// <summary>A wrong address or token fails the start of the silo instead of the first call of a grain.</summary>
+    /// <summary>
+    /// Reads a key at startup, so that a wrong address or token fails the silo's start, not the first grain call.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         _provider, ServiceLifecycleStage.RuntimeServices, cancellation => GetAsync(ProviderKeys.Probe, cancellation));
 
@@ -103,7 +110,8 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
 
         Task<WriteResult> AttemptAsync(bool isLast)
         {
-            // The store recognizes a retry by it, and does not mistake the first attempt for another writer's.
+            // With an idempotency key, the store recognizes our retries instead of reporting a conflict with our own
+            // first attempt.
             if (isLast && options?.IdempotencyKey is null)
                 options = (options ?? new()) with { IdempotencyKey = NewId() };
             return value is null
@@ -145,7 +153,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         }
     }
 
-    /// <param name="revision">Null: whatever the key holds.</param>
+    /// <param name="revision">The revision that the key must have; null deletes it unconditionally.</param>
     /// <returns>False if the key has another revision, or does not exist.</returns>
     /// <exception cref="OrleansException">The change was not applied, or its outcome is unknown.</exception>
     public async Task<bool> DeleteAsync(string key, long? revision, CancellationToken cancellation)
@@ -155,7 +163,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     }
 
     /// <summary>Gives a key a new revision, and no expiry.</summary>
-    /// <returns>Whatever became of it.</returns>
+    /// <returns>The outcome, which may be a failure or unknown.</returns>
     public async Task<WriteResult> TouchAsync(string key, WriteOptions? options, CancellationToken cancellation)
     {
         try
@@ -245,7 +253,10 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         }
     }
 
-    /// <param name="isShared">Other applications may use the store, and Orleans gives all the same default.</param>
+    /// <summary>Returns a service id or cluster id, or throws if the program has not set it.</summary>
+    /// <param name="isShared">
+    /// Whether other applications may use the store. If so, Orleans' default id is rejected, since they would collide.
+    /// </param>
     private string Named(string? id, string option, bool isShared) =>
         string.IsNullOrWhiteSpace(id) || (isShared && id == ClusterOptions.DefaultServiceId)
             ? throw new OrleansConfigurationException(

@@ -1,6 +1,8 @@
 namespace OrleansKv.Providers;
 
-/// <summary>Keys expire and the store answers in real time, whichever clock the application has.</summary>
+/// <summary>
+/// The system clock. Providers use it instead of the application's TimeProvider, because the store runs in real time.
+/// </summary>
 internal static class RealTime
 {
 #pragma warning disable RS0030 // as it says

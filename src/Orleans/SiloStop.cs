@@ -3,16 +3,16 @@ using Microsoft.Extensions.Hosting;
 namespace OrleansKv.Providers;
 
 /// <summary>
-/// The stop of a silo, as its providers see it. A grain that is deactivated then has no caller who could retry, and its
-/// state exists nowhere else: so its reads and writes are retried until the host's timeout, and failures are counted.
-/// Those of a grain that a running silo deactivates are retried too, for as long as Orleans waits for it.
+/// Coordinates the providers during a silo's shutdown. A deactivating grain has no caller to retry for it, and its
+/// state exists nowhere else. So its reads and writes are retried until the shutdown deadline, and failures are
+/// counted. In a running silo, they are retried until Orleans' deactivation timeout.
 /// </summary>
 internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplicationLifetime? life = null)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>
-    /// Orleans deactivates 512 grains for each processor together. This many fill the commits of the store; more would
-    /// only wait in its queues, exceed their deadlines there and be sent again.
+    /// The most concurrent store calls of deactivating grains. Orleans deactivates 512 grains per processor at a time.
+    /// This many calls saturate the store; more would only queue, time out and be sent again.
     /// </summary>
     private const int Concurrent = 256;
 
@@ -34,20 +34,27 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
     public bool HasLastWrites => HasBegun || life is { ApplicationStopping.IsCancellationRequested: true }
         || deactivations is { NeedEndingStore: true };
 
-    /// <summary>Ends background work, which would compete with the last writes.</summary>
+    /// <summary>
+    /// Canceled when shutdown begins, to end background work that would compete with the grains' final writes.
+    /// </summary>
     public CancellationToken Begun => _begun.Token;
 
-    /// <summary>Set by an embedded store that knows that its majority will not be back.</summary>
+    /// <summary>
+    /// Whether the stopping silo has given up on its embedded store. While this is set, calls are not retried.
+    /// </summary>
     public bool IsStoreGone
     {
         get => _isStoreGone;
         set => _isStoreGone = value;
     }
 
-    /// <summary>Whether the activation ends with this silo or with the store.</summary>
+    /// <summary>Whether the activation is being deactivated because this silo or the store is shutting down.</summary>
     public bool Ends(ActivationId activation) => HasBegun || deactivations?.IsForStoreEnd(activation) == true;
 
-    /// <summary>Stages stop in descending order, so this precedes all of Orleans' own.</summary>
+    /// <summary>
+    /// Subscribes to shutdown at a stage above Orleans' own. Stages stop in descending order, so this one is notified
+    /// first.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (life is not null) InterruptedStart.Watch(life);
@@ -77,15 +84,18 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
             }
             catch (OrleansException)
             {
-                // The providers log an outage of the store.
+                // Try again later. The providers already log an outage of the store.
             }
             await Task.Delay(pause, RealTime.Clock, stop);
         }
     });
 
-    /// <summary>Makes a call of the client; a last one again whenever its deadline has passed.</summary>
-    /// <param name="call">Gets whether it is a last one.</param>
-    /// <param name="isOpen">Whether the store gave no final answer.</param>
+    /// <summary>
+    /// Calls the store. During shutdown or the calling grain's deactivation, repeats the call until it gets a final
+    /// answer or time runs out.
+    /// </summary>
+    /// <param name="call">Makes one attempt. Its argument is true for attempts in that retry loop.</param>
+    /// <param name="isOpen">Whether a result is not final, so that the call should be repeated.</param>
     public async Task<T> PersistAsync<T>(Func<bool, Task<T>> call, Func<T, bool> isOpen, CancellationToken cancellation)
     {
         var since = deactivations?.OfCaller;
@@ -111,7 +121,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
             : since is { } began && deactivations!.HasTimeLeft(began);
     }
 
-    /// <summary>A write of a state begins; <see cref="EndWrite"/> must follow.</summary>
+    /// <summary>Counts a state write as in flight. The caller must call <see cref="EndWrite"/> afterward.</summary>
     /// <returns>Whether its grain is being deactivated.</returns>
     public bool BeginWrite()
     {
@@ -119,18 +129,23 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
         return deactivations?.OfCaller is not null;
     }
 
-    /// <param name="isLast">From <see cref="BeginWrite"/>.</param>
+    /// <summary>Ends a state write. A failure during deactivation or shutdown is recorded as a possible loss.</summary>
+    /// <param name="isLast">The result of <see cref="BeginWrite"/>.</param>
     /// <param name="failure">Null if the state was written.</param>
     public void EndWrite(string key, GrainId grain, bool isLast, Exception? failure)
     {
         if (failure is null) deactivations?.Lost.NoteWritten(key);
-        // Every deactivation cancels the grain's timers. One that runs out of time is counted when it ends.
+        // A cancellation is not a loss: every deactivation cancels the grain's timers. A deactivation that times out is
+        // counted separately.
         else if ((isLast || HasBegun) && failure is not OperationCanceledException)
             deactivations?.Lost.NoteFailure(key, grain, failure);
         Interlocked.Decrement(ref _writing);
     }
 
-    /// <summary>Orleans waits neither beyond its DeactivationTimeout nor for a write that is not awaited.</summary>
+    /// <summary>
+    /// Waits for the state writes in flight. Orleans does not wait for those that outlast its DeactivationTimeout, or
+    /// that a grain did not await.
+    /// </summary>
     /// <returns>How many writes were still under way at the timeout.</returns>
     public async Task<int> AwaitWritesAsync(CancellationToken timeout)
     {

@@ -9,15 +9,21 @@ namespace OrleansKv.Providers;
 /// </summary>
 internal sealed class StorageFailures(ILogger logger, TimeProvider time)
 {
-    /// <summary>The states that are remembered; during an outage all of them fail.</summary>
+    /// <summary>
+    /// The most failing states that are tracked. The bound matters in an outage, when all states fail.
+    /// </summary>
     private const int MaxKeys = 4096;
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>With the deadline of a write, still well within the 30 s for which a caller waits.</summary>
+    /// <summary>
+    /// The longest retry delay. Added to a write's deadline, it stays well within Orleans' response timeout of 30 s.
+    /// </summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>A failure that follows the last one of its state later than this is not part of a loop.</summary>
+    /// <summary>
+    /// A state that fails again within this time after its retry delay is considered to be in a retry loop.
+    /// </summary>
     private static readonly TimeSpan Loop = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan LogPause = TimeSpan.FromSeconds(10);

@@ -5,15 +5,19 @@ using OrleansKv.Client;
 namespace OrleansKv.TestingHost.Faults;
 
 /// <summary>
-/// Advances the time of day of all nodes, together with the clocks of the leases on their locks. The nodes serve no
-/// write meanwhile: its time to live could count from before the jump, or its deadline pass in it.
+/// Advances the wall clock of all test nodes, and the clocks of their clients' lock leases. Writes are paused
+/// meanwhile: otherwise a time to live could count from before the jump, or a deadline could pass during it.
 /// </summary>
 internal sealed class ClusterClock
 {
-    /// <summary>The clocks of this process whose claims have reached no cluster yet, with the claims' ids.</summary>
+    /// <summary>
+    /// The clocks of lock attempts in this process that have not written to any test cluster yet, with their ids.
+    /// </summary>
     private static readonly ConditionalWeakTable<LeaseClock, byte[]> Unassigned = [];
 
-    /// <summary>The clocks of the claims that have written to this cluster. An entry ends with its lease.</summary>
+    /// <summary>
+    /// The clocks of lock attempts that have written to this cluster. An entry is collected with its lease.
+    /// </summary>
     private readonly ConditionalWeakTable<LeaseClock, byte[]> _leases = [];
 
     private readonly Lock _gate = new();
@@ -38,7 +42,7 @@ internal sealed class ClusterClock
 
     public static bool IsLock(string key) => key.Contains(LockKeys.Prefix, StringComparison.Ordinal);
 
-    /// <summary>Serves a write entirely before a jump, or entirely after it.</summary>
+    /// <summary>Serves a write so that it never overlaps a jump of the clock.</summary>
     public async Task<ServedWrite> ServeAsync(IncomingWrite write, Func<Task<ServedWrite>> serve)
     {
         await EnterAsync();
@@ -58,10 +62,10 @@ internal sealed class ClusterClock
         lock (_gate) _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    /// <summary>Called while writes are paused, and none is active.</summary>
+    /// <summary>Moves the clocks ahead. Writes must be paused, with none in flight.</summary>
     public void Advance(TimeSpan time)
     {
-        // A holder must have given up before the store can pass its lock on.
+        // Advance the leases first: a holder must know that it lost its lock before the store gives it to another.
         foreach (var (lease, _) in _leases) lease.Advance(time);
         Interlocked.Add(ref _leadTicks, time.Ticks);
     }
@@ -89,8 +93,8 @@ internal sealed class ClusterClock
     }
 
     /// <summary>
-    /// Finds a lease by the id that it writes into its lock. That works behind any wrapper of a client, and leaves the
-    /// leases of other test clusters alone.
+    /// Ties a lease's clock to this cluster if the written value contains the lease's id. This works behind any client
+    /// wrapper, and leaves the leases of other test clusters alone.
     /// </summary>
     private void AdoptLease(ReadOnlySpan<byte> value)
     {

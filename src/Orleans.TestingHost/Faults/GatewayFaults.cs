@@ -18,7 +18,7 @@ internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilt
         if (delivery == Delivery.Refusal) throw new ArgumentException(WriteFaults.RefusalText);
     }
 
-    /// <returns>Null for any other call.</returns>
+    /// <returns>The write that a grain call carries; null if the call is not a write.</returns>
     private static IncomingWrite? Find(IIncomingGrainCallContext call) => (Argument(call, 0), Argument(call, 1)) switch
     {
         (string key, KeyChange change) => WriteOf(key, change),

@@ -28,7 +28,7 @@ internal sealed record HttpWrite(IncomingWrite Write, HttpWrite.Step[] Steps)
             _ => Uri.UnescapeDataString(path),
         };
         var body = ClusterClock.IsLock(key) ? await ReadBodyAsync(request) : [];
-        // The store, too, tells the changes of two keys apart if they share an idempotency key.
+        // Include the key in the id, since the store also scopes an idempotency key to one key.
         return new(new([key], id is null ? null : $"{key}\0{id}", isRetry, body), []);
     }
 
@@ -52,7 +52,7 @@ internal sealed record HttpWrite(IncomingWrite Write, HttpWrite.Step[] Steps)
     private static async Task<byte[]> ReadBodyAsync(HttpRequest request)
     {
         using var copy = new MemoryStream();
-        // The node applies its own limit to the copy, and explains it.
+        // Lift Kestrel's size limit. The node applies its own to the copy, with a better error.
         request.HttpContext.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         await request.Body.CopyToAsync(copy);
         var body = copy.ToArray();

@@ -9,7 +9,7 @@ internal sealed class WriteFaults
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _answersToLose = [];
 
-    /// <summary>The unknown outcomes that the test has ordered, oldest first.</summary>
+    /// <summary>The pending requests of MakeNextWriteUnknown, oldest first.</summary>
     private readonly List<(string Key, bool IsApplied)> _unknownOutcomes = [];
 
     /// <summary>The ids of the calls that must end as unknown, until their next attempt arrives.</summary>
@@ -76,12 +76,13 @@ internal sealed class WriteFaults
         lock (_gate) return _holds.Find(hold => hold.TryEnter(write));
     }
 
-    /// <returns>Null if the node gets the write.</returns>
+    /// <returns>The fault that the client gets instead of an answer; null if the write should reach the node.</returns>
     private Delivery? BeforeNode(IncomingWrite write)
     {
         lock (_gate)
         {
-            // Dropping the retries too would take the client's whole deadline if the write names a revision.
+            // Refuse the retry, so that the client gives up now. If it were dropped, a write conditional on a revision
+            // would be retried until its deadline.
             if (write.Id is { } id && _unanswered.Remove(id) && write.IsRetry) return Delivery.Refusal;
             return TryTakeUnknown(write, write.Keys, isApplied: false) ? Delivery.Nothing : null;
         }

@@ -1,6 +1,8 @@
 namespace OrleansKv.TestingHost.Faults;
 
-/// <summary>Keeps the next write of a key from its node, together with the retries that would overtake it.</summary>
+/// <summary>
+/// Holds back the next write of a key until it is released. Its retries are held too, or they would overtake it.
+/// </summary>
 internal sealed class WriteHold(string key)
 {
     private readonly Lock _gate = new();

@@ -3,13 +3,18 @@ using OrleansKv.Providers.Membership;
 
 namespace OrleansKv.TestingHost.Nodes;
 
-/// <summary>The membership table. Like a database, it lets a silo join while the store has no majority.</summary>
+/// <summary>
+/// An in-memory membership table for test nodes. Like an external database, it lets a silo join while the store has no
+/// majority.
+/// </summary>
 internal sealed class MemoryMembership() : KeyValueMembershipTable(ClusterName.Default)
 {
     private readonly Dictionary<string, ReadResult.Found> _keys = [];
     private long _revision;
 
-    /// <summary>Gives the verdict that the other silos would reach after some seconds, if enough were left.</summary>
+    /// <summary>
+    /// Marks a silo dead immediately. The other silos would take seconds to do so, and too few may be left.
+    /// </summary>
     public async Task DeclareDeadAsync(SiloAddress silo)
     {
         while (await ReadAll() is var table && table.TryGet(silo) is { Item1.Status: not SiloStatus.Dead } row)

@@ -18,7 +18,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     private readonly PeerNetwork _network = new();
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <param name="addresses">Null: free ports.</param>
+    /// <param name="addresses">The addresses of the nodes; null chooses free ports.</param>
     public NodeGroup(ILoggerFactory? logs, IReadOnlyDictionary<NodeId, NodeAddress>? addresses = null)
     {
         Logs = logs ?? NullLoggerFactory.Instance;
@@ -43,6 +43,7 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     private IEnumerable<TestNode> Connected => Running.Where(node => !_network.IsCutOff(node.Id));
 
+    /// <summary>Starts all replicas, then their silos one by one.</summary>
     /// <remarks>Silos that join together would make each other pause for seconds.</remarks>
     public Task StartAsync() => ChangeAsync(async () =>
     {
@@ -53,8 +54,8 @@ internal sealed class NodeGroup : IAsyncDisposable
     public Task EndAsync(TestNode node, bool isOrderly) => ChangeAsync(async () =>
     {
         await (isOrderly ? StopAsync(node) : KillAsync(node));
-        // A client that has yet to notice would lose its next call there. If the retry then fails its condition, the
-        // outcome is unknown.
+        // Wait until clients have dropped this gateway. Otherwise their next call would be lost, and a retry that fails
+        // its condition would have an unknown outcome.
         var gateway = IPEndPoint.Parse(node.Address.Gateway!);
         await Waits.UntilAsync(() => GatewayWatch.IsInUse(gateway) ? $"the clients to leave {node.Id}" : null);
     });
@@ -83,7 +84,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     {
         var released = Faults.ClearAsync();
         foreach (var node in Nodes) _network.SetCutOff(node.Id, false);
-        // All replicas come first: one alone would wait for another that is down.
+        // Start all replicas before any silo: a node started alone would wait for another that is down.
         foreach (var node in Nodes.Where(node => !node.HasReplica)) await node.StartReplicaAsync();
         foreach (var node in Nodes.Where(node => node.Silo is null)) await Silos.StartAsync(node);
         await Waits.ForAsync("the held writes to end", released);
@@ -112,6 +113,9 @@ internal sealed class NodeGroup : IAsyncDisposable
         string Next() => $"127.0.0.1:{port++}";
     }
 
+    /// <summary>
+    /// Applies one fault or repair at a time, on the thread pool, and waits until the nodes have settled.
+    /// </summary>
     /// <remarks>The nodes must not run in the synchronization context of a test framework.</remarks>
     private Task ChangeAsync(Func<Task> change) => Task.Run(async () =>
     {
@@ -136,7 +140,9 @@ internal sealed class NodeGroup : IAsyncDisposable
         await node.EndReplicaAsync();
     }
 
-    /// <summary>The cut comes first, so that no operation is completed while the parts of the node close.</summary>
+    /// <summary>
+    /// Simulates a crash. The node is cut off first, so that it completes no operation while it closes.
+    /// </summary>
     private async Task KillAsync(TestNode node)
     {
         var wasCutOff = _network.IsCutOff(node.Id);

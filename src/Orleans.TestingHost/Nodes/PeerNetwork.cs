@@ -16,7 +16,9 @@ internal sealed class PeerNetwork
 
     public bool Connects(NodeId one, NodeId other) => !IsCutOff(one) && !IsCutOff(other);
 
-    /// <summary>An open stream breaks with its next reply, which is the answer to a ping at the latest.</summary>
+    /// <summary>
+    /// Cuts a node off, or reconnects it. An open stream breaks at its next reply, at the latest after the next ping.
+    /// </summary>
     public void SetCutOff(NodeId node, bool isCutOff) => _cutOff[node] = isCutOff;
 
     public INodeEnvironment Around(NodeId self, INodeEnvironment real) => new Machine(real, peer =>

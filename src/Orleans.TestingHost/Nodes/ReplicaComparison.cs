@@ -8,7 +8,9 @@ internal static class ReplicaComparison
 {
     private const int PageKeys = 1000;
 
-    /// <returns>Completes "waited for ..."; null if the replicas agree on all keys of clients.</returns>
+    /// <returns>
+    /// The first difference, worded to follow "waited for"; null if the replicas agree on all client keys.
+    /// </returns>
     public static string? Difference(IReadOnlyList<TestNode> nodes)
     {
         IAcceptorStore[] disks = [.. nodes.Select(node => node.Host.Replica.Store)];

@@ -31,14 +31,14 @@ internal sealed class TestNode(
     public WriteFaults Faults { get; init; } = new();
 
     /// <summary>
-    /// Faults break connections, so operations need no short timeout. The suspicion stays short, because a node that
-    /// restarts waits that long for a voter that is down.
+    /// The node's timeouts. Those of operations can be long, because injected faults break connections. The suspicion
+    /// timeout stays short, because a restarting node waits that long for a voter that is down.
     /// </summary>
     public ReplicationTiming Timing { get; set; } = new(Operation: 20_000, Round: 5000, Suspicion: 2000);
 
     public TimeProvider Time { get; set; } = Waits.Time;
 
-    /// <summary>Null while it is down.</summary>
+    /// <summary>The node's silo; null while it is down.</summary>
     public InProcessSiloHandle? Silo
     {
         get;
@@ -49,7 +49,7 @@ internal sealed class TestNode(
         }
     }
 
-    /// <summary>Null while its silo is down.</summary>
+    /// <summary>The silo's view of the membership; null while the silo is down.</summary>
     public IClusterMembershipService? Membership { get; private set; }
 
     /// <summary>What would have ended the process of a node, such as a failed disk; null if nothing has.</summary>
@@ -76,7 +76,7 @@ internal sealed class TestNode(
             Hosts = new(nodes.Values.Select(node => node.Http), []),
             Machine = Network.Around(id, new NodeEnvironment(options)),
         };
-        // Without the file that reserves space on a node's disk.
+        // Open the store directly, to skip the file with which a real node reserves disk space.
         var node = _running = await HostedNode.OpenAsync(
             setup, () => Task.FromResult<(IAcceptorStore, string?)>((RocksStore.Open(folder, id), null)));
         node.Http!.Builder.Services.AddSingleton<IStartupFilter>(new HttpFaults(Faults));
@@ -85,14 +85,14 @@ internal sealed class TestNode(
         await node.StartAsync(view, measure: () => { }, CancellationToken.None);
     }
 
-    /// <summary>The others take over its keys, and its HTTP clients leave, while it still serves.</summary>
+    /// <summary>Begins a graceful stop: hands this node's keys to the others, and drains its HTTP server.</summary>
     public async Task PrepareToStopAsync()
     {
         await Host.PrepareToStopAsync();
         await Running.Http!.StopAsync();
     }
 
-    /// <summary>Breaks its connections, and closes its disk.</summary>
+    /// <summary>Stops the replica: aborts its connections, and closes its disk.</summary>
     public async Task EndReplicaAsync()
     {
         if (Interlocked.Exchange(ref _running, null) is not { } node) return;

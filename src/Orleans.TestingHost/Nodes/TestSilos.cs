@@ -11,7 +11,7 @@ using OrleansKv.TestingHost.Faults;
 
 namespace OrleansKv.TestingHost.Nodes;
 
-/// <summary>The silos of the nodes, in Orleans' TestCluster. One call at a time.</summary>
+/// <summary>Runs the nodes' silos in Orleans' TestCluster. Not thread-safe.</summary>
 internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDisposable
 {
     private readonly MemoryMembership _table = new();
@@ -23,7 +23,7 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
 
     int IStoreSilos.Version => 0;
 
-    /// <summary>No other store has silos in this table.</summary>
+    /// <summary>Always true, because the test's membership table has only the silos of this store.</summary>
     bool IStoreSilos.Contains(NodeId node, SiloAddress silo) => true;
 
     /// <summary>Reserves ports against other test clusters, also in other processes, until this one ends.</summary>
@@ -34,7 +34,7 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
     {
         _cluster.CreateSiloAsync = async (_, configuration) => node.Silo = await InProcessSiloHandle.CreateAsync(
             $"{node.Id}", configuration,
-            // In development, Orleans would demand serializers for the grains of the application.
+            // In the Development environment, Orleans would demand serializers for the application's grains.
             host => host.UseEnvironment(Environments.Production).UseOrleans(silo => Build(silo, node)));
         await Waits.ForAsync($"the silo of {node.Id} to start", _cluster.StartAdditionalSiloAsync());
     }

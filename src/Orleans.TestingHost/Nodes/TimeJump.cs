@@ -8,8 +8,8 @@ namespace OrleansKv.TestingHost.Nodes;
 internal static class TimeJump
 {
     /// <summary>
-    /// A time to live counts from the latest time that the clocks may show, and ends by the earliest. This covers the
-    /// difference, so that a jump by exactly the time to live expires a key.
+    /// A margin for clock uncertainty, so that a jump by exactly a time to live expires the key. A time to live starts
+    /// at the latest time that the clocks may show, and ends by the earliest.
     /// </summary>
     private static readonly TimeSpan Uncertainty = TimeSpan.FromMilliseconds(100);
 
@@ -35,7 +35,9 @@ internal static class TimeJump
     private static bool HasReached(TestNode node, long unixTime) => node.Host.Cluster.Replicas.Links.OfType<PeerLink>()
         .Where(link => link.IsConnected).All(link => link.Clock?.Earliest >= unixTime);
 
-    /// <summary>Deletes the overdue keys by reading them. Until then, they would satisfy conditions.</summary>
+    /// <summary>
+    /// Reads the expired keys, which makes the store delete them. Until then, they would still satisfy conditions.
+    /// </summary>
     private static Task ExpireAsync(TestNode node)
     {
         var disk = node.Host.Replica.Store;

@@ -1,6 +1,6 @@
 namespace OrleansKv.TestingHost.Nodes;
 
-/// <summary>Waits that say what they have waited for when they run out of time.</summary>
+/// <summary>Wait helpers whose timeout errors say what was awaited.</summary>
 internal static class Waits
 {
 #pragma warning disable RS0030 // real sockets and disks
@@ -10,7 +10,7 @@ internal static class Waits
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <param name="missing">Completes "waited for ..."; null once nothing is missing.</param>
+    /// <param name="missing">Returns what is still awaited, worded to follow "waited for"; null ends the wait.</param>
     public static async Task UntilAsync(Func<string?> missing)
     {
         var start = Time.GetTimestamp();
@@ -21,7 +21,7 @@ internal static class Waits
         }
     }
 
-    /// <param name="what">Completes "waited for ...".</param>
+    /// <param name="what">Describes the task for a timeout error, worded to follow "waited for".</param>
     public static async Task ForAsync(string what, Task task)
     {
         await task.WaitAsync(Patience, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

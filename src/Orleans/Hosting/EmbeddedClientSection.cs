@@ -17,7 +17,10 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
     /// <summary>The value of "ProviderType".</summary>
     public const string Type = "OrleansKvEmbedded";
 
-    /// <summary>One string with commas, which overrides a list from another source. Empty entries count.</summary>
+    /// <summary>
+    /// Reads a list from the configuration: a comma-separated string if there is one, otherwise the section's children.
+    /// Empty entries are kept.
+    /// </summary>
     public static IEnumerable<string> Entries(IConfigurationSection list) => (list.Value switch
     {
         null => list.GetChildren().Select(entry => entry.Value ?? ""),
@@ -25,7 +28,7 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
         var text => text.Split(','),
     }).Select(entry => entry.Trim());
 
-    /// <summary>How a process without a replica reaches the nodes.</summary>
+    /// <summary>Builds the HTTP client options for a process that has no replica.</summary>
     /// <param name="addresses">The addresses of the HTTP API, as "host:port".</param>
     public static OrleansKvHttpOptions ClientOf(
         IEnumerable<string> addresses, string? certificateFolder, string? token, string? tokenFile)
@@ -41,7 +44,9 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
         return options;
     }
 
-    /// <summary>The HTTP port of a node is as far from its replica port as on the first node.</summary>
+    /// <summary>
+    /// Computes a node's HTTP port. All nodes have the same offset between replica port and HTTP port.
+    /// </summary>
     public static int HttpPortOf(int replicaPort, int firstReplicaPort, int firstHttpPort) =>
         firstHttpPort + replicaPort - firstReplicaPort;
 

@@ -64,7 +64,10 @@ public static class OrleansKvProviders
         silo.AddOrleansKvGrainStorage(Default, configure);
 
     /// <summary>Adds a grain storage provider.</summary>
-    /// <param name="name">As grains name it in [PersistentState]. It is not part of the keys: see KeySpace.</param>
+    /// <param name="name">
+    /// The storage name that grains use in [PersistentState]. It is not part of the stored keys; set KeySpace to keep
+    /// two storages apart.
+    /// </param>
     public static ISiloBuilder AddOrleansKvGrainStorage(
         this ISiloBuilder silo, string name, Action<OrleansKvStorageOptions>? configure = null)
     {
@@ -153,7 +156,7 @@ public static class OrleansKvProviders
         silo.AddOrleansKvGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY, configure);
 
     /// <summary>Adds a grain directory.</summary>
-    /// <param name="name">As grain classes name it in [GrainDirectory].</param>
+    /// <param name="name">The directory name that grain classes use in [GrainDirectory].</param>
     public static ISiloBuilder AddOrleansKvGrainDirectory(
         this ISiloBuilder silo, string name, Action<OrleansKvDirectoryOptions>? configure = null)
     {
@@ -164,8 +167,11 @@ public static class OrleansKvProviders
             s, store(s), s.GetOptionsByName<OrleansKvDirectoryOptions>(name).SweepDelay));
     }
 
-    /// <summary>The container owns the store, and a silo checks at its start that the store answers.</summary>
-    /// <param name="provider">For messages; unique among the providers of a program.</param>
+    /// <summary>
+    /// Registers a provider's options and its connection to the store, and returns a function that resolves the
+    /// connection. The container disposes it, and a starting silo checks that the store answers.
+    /// </summary>
+    /// <param name="provider">The provider's name in messages. Also its service key, so it must be unique.</param>
     internal static Func<IServiceProvider, ProviderStore> AddStore<TOptions>(
         this IServiceCollection services, string provider, string name, Action<TOptions>? configure)
         where TOptions : OrleansKvProviderOptions, new()

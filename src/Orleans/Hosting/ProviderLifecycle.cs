@@ -5,10 +5,10 @@ using OrleansKv.Providers.States;
 namespace OrleansKv.Providers;
 
 /// <summary>
-/// The lifecycle of a silo that keeps states in OrleansKv. It differs from Orleans' own in two things: a former storage
-/// may start late, and the stop has the <see cref="StopDeadline"/>.
+/// Replaces Orleans' silo lifecycle, with two differences: the silo starts even if the storage that it is migrating
+/// from is down, and shutdown is bounded by the <see cref="StopDeadline"/>.
 /// </summary>
-/// <param name="services">For what is resolved late, because much of Orleans depends on the lifecycle.</param>
+/// <param name="services">Resolves dependencies lazily, because much of Orleans depends on the lifecycle.</param>
 internal sealed class ProviderLifecycle(
     ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo, StopDeadline deadline, IServiceProvider services)
     : SiloLifecycleSubject(logger, silo)

@@ -27,7 +27,8 @@ internal static class ProviderSections
         "LearnNodes", "PreferOwner", "TokenFile",
     ];
 
-    /// <param name="more">The names that only this kind of provider has.</param>
+    /// <summary>Binds the connection settings that all providers share, and rejects unknown names.</summary>
+    /// <param name="more">Additional setting names that this kind of provider accepts.</param>
     public static OptionsBuilder<TOptions> Read<TOptions>(
         this IServiceCollection services, string? name, IConfigurationSection section, params string[] more)
         where TOptions : OrleansKvProviderOptions =>
@@ -46,7 +47,10 @@ internal static class ProviderSections
             http.PreferOwner = section.GetValue("PreferOwner", http.PreferOwner);
         });
 
-    /// <summary>Aspire sets ServiceKey to the name of a resource, and passes its connection string.</summary>
+    /// <summary>
+    /// Applies ConnectionString, ServiceKey or ConnectionName. ServiceKey may name a keyed client or a connection
+    /// string, because Aspire uses it for the latter.
+    /// </summary>
     private static void Connect(
         OrleansKvProviderOptions options, IConfigurationSection section, IServiceProvider services)
     {
@@ -64,7 +68,10 @@ internal static class ProviderSections
                 options.Http, $"ConnectionStrings:{name}");
     }
 
-    /// <summary>"a:3000,b:3000;Token=...;CaFile=...". Messages do not quote it, since it may contain a token.</summary>
+    /// <summary>
+    /// Parses a connection string such as "a:3000,b:3000;Token=...;CaFile=...". Errors do not quote the string, since
+    /// it may contain a token.
+    /// </summary>
     private static void Parse(string connectionString, OrleansKvHttpOptions http, string path)
     {
         foreach (var part in Split(connectionString, ';'))

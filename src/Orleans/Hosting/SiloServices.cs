@@ -13,7 +13,10 @@ internal static class SiloServices
     /// <summary>The service key of the store that has the membership table.</summary>
     public const string Clustering = "clustering";
 
-    /// <summary>Adds the silo's lease and its warnings, and checks at the start that the provider is in use.</summary>
+    /// <summary>
+    /// Registers a startup check that no other provider has replaced this one. Also adds the shared services that renew
+    /// the silo's liveness key and publish its warnings.
+    /// </summary>
     public static void AddRole(
         this IServiceCollection services, Func<IServiceProvider, ProviderStore> store, ProviderRole role)
     {
@@ -26,17 +29,19 @@ internal static class SiloServices
             .AddParticipant<OtherClusters>();
     }
 
-    /// <summary>Adds what a grain storage or a transactional state storage needs beside itself.</summary>
-    /// <param name="create">Throws if the options are not valid.</param>
+    /// <summary>
+    /// Adds the supporting services of a state storage: chunk cleanup, migration and reports of lost states.
+    /// </summary>
+    /// <param name="create">Creates the storage. Called at startup to validate its options.</param>
     public static void AddStorageServices(
         this IServiceCollection services, Func<IServiceProvider, ProviderStore> store,
         Func<IServiceProvider, KeyValueGrainStorage> create)
     {
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s =>
         {
-            // Orleans creates a storage for the first grain that needs it: too late for a wrong option.
+            // Validate the options now. Orleans would create the storage only when the first grain needs it.
             create(s);
-            // One for each provider, because providers may use different stores.
+            // Each provider has its own sweep, because providers may use different stores.
             return ActivatorUtilities.CreateInstance<ChunkSweep>(s, store(s));
         });
         services.AddSingleton(new Storage(store));
@@ -47,6 +52,7 @@ internal static class SiloServices
         services.AddSingleton<SiloLifecycleSubject, ProviderLifecycle>();
     }
 
+    /// <summary>Resolves the check against two storages using the same key.</summary>
     /// <returns>Null if the silo has only one storage, so that no two can clash.</returns>
     public static StateClaims? ClaimsOfStorages(this IServiceProvider services) =>
         services.GetServices<Storage>().DistinctBy(storage => storage.Store(services)).Skip(1).Any()

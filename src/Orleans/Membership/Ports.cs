@@ -6,7 +6,9 @@ namespace OrleansKv.Providers.Membership;
 /// <summary>What an attempt to connect says about a process.</summary>
 internal enum PortState
 {
-    /// <summary>It may be running, even if it hangs. Also after an error of this machine.</summary>
+    /// <summary>
+    /// The process may be running, though perhaps hung. Also used when a local error prevents the probe.
+    /// </summary>
     Open,
 
     /// <summary>The machine of the process answers that nothing listens at the port.</summary>
@@ -18,7 +20,7 @@ internal enum PortState
 
 internal static class Ports
 {
-    /// <summary>For a connection, whose first packet is sent again after a second.</summary>
+    /// <summary>The connect timeout. It allows for one lost packet, which TCP sends again after a second.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     public static async Task<PortState> ProbeAsync(EndPoint address, CancellationToken cancellation)

@@ -19,23 +19,32 @@ internal sealed class SiloLeases(
     ILogger<SiloLeases> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>
-    /// The value of a lease, instead of the name of its silo, while <see cref="SiloStop.HasLastWrites"/>. The row of a
-    /// stopping silo says so later, and not at all if the store was unavailable then.
+    /// The value that a lease holds instead of the silo's name while <see cref="SiloStop.HasLastWrites"/> is true. The
+    /// membership table shows a shutdown only later, or never if the store was unavailable.
     /// </summary>
     public static readonly Value Stopping = Value.FromText("(stopping)");
 
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(1);
 
-    /// <summary>Survives one lost renewal, and still lets a silo start within five seconds of a crash.</summary>
+    /// <summary>
+    /// The write options of a lease. Its time to live survives one missed renewal, yet lets a new silo start within
+    /// five seconds of a crash.
+    /// </summary>
     private static readonly WriteOptions Lease = new() { TimeToLive = 3 * Renewal };
 
-    /// <summary>A renewal at a node that hangs must end in time for the next one, which asks another node.</summary>
+    /// <summary>
+    /// The write options of a renewal. The short deadline ends a call to a hung node in time for the next renewal to
+    /// try another node.
+    /// </summary>
     private static readonly WriteOptions Renewed = Lease with { Deadline = 1.5 * Renewal };
 
     /// <summary>After an outage of the store all leases have expired: live silos get this long to renew.</summary>
     public static readonly TimeSpan Grace = 1.5 * Renewal;
 
-    /// <summary>If the store is not steady by then, the other silos are left to Orleans.</summary>
+    /// <summary>
+    /// The longest that a starting silo watches the other silos' leases. After that, it leaves their eviction to
+    /// Orleans.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The pause between two checks of the leases.</summary>
@@ -50,8 +59,8 @@ internal sealed class SiloLeases(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Renewals begin early, so that the grace of the other silos passes while this one starts. With another table,
-        // a lease only shows that a silo runs, and one that has not joined yet would pass for another cluster.
+        // Start renewing early, so that the other silos' grace period passes during startup. With another clustering
+        // provider, wait until this silo has joined: until then, its lease would look like that of a foreign cluster.
         var stage = table is ApplicationMembershipTable ? ServiceLifecycleStage.First : ServiceLifecycleStage.Active;
         lifecycle.Subscribe(nameof(SiloLeases), stage, _ =>
         {
@@ -62,7 +71,10 @@ internal sealed class SiloLeases(
             nameof(SiloLeases), ServiceLifecycleStage.RuntimeStorageServices, StartAsync, _ => StopAsync());
     }
 
-    /// <summary>After the silo has bound its port, and before it reads the table.</summary>
+    /// <summary>
+    /// Writes this silo's lease, and declares crashed silos dead. Runs after the silo has bound its port, and before it
+    /// reads the membership table.
+    /// </summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
         if (table is not ApplicationMembershipTable) return;
@@ -71,7 +83,7 @@ internal sealed class SiloLeases(
         if (options.Value.LivenessEnabled) await RemoveCrashedAsync(cancellation);
     }
 
-    /// <summary>The lease is left to expire: a silo that stops does not wait for the store.</summary>
+    /// <summary>Stops renewing. The lease is left to expire, so that shutdown does not wait for the store.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
@@ -91,8 +103,8 @@ internal sealed class SiloLeases(
     }
 
     /// <summary>
-    /// How long live silos have been able to renew, judged by this one. Time does not count while the store is down,
-    /// slow or full, and starts again afterwards.
+    /// How long this silo's renewals have succeeded without a gap, which estimates how long other silos have been able
+    /// to renew. It restarts from zero whenever the store is down, slow or full.
     /// </summary>
     private TimeSpan SteadyTime()
     {
@@ -119,8 +131,9 @@ internal sealed class SiloLeases(
         var silos = (await table.ReadAllAsync(cancellation)).Members.Select(member => member.Item1)
             .Where(silo => silo.Status != SiloStatus.Dead).Select(silo => silo.SiloAddress)
             .ToLookup(silo => silo.Endpoint.Equals(self.SiloAddress.Endpoint));
-        // This process holds their port. Orleans would do the same later, but other starting silos wait for it.
-        // Generations come from clocks, so a higher one is no newer silo; Orleans would end this one in its favor.
+        // Other silos at this endpoint are dead, because this process holds their port. Say so now, since other
+        // starting silos wait for them. That includes higher generations, which a wrong clock can produce: Orleans
+        // would take such a silo for newer, and stop this one.
         await DeclareDeadAsync([.. silos[true].Where(silo => !silo.Equals(self.SiloAddress))], cancellation);
         var expired = await FindExpiredAsync([.. silos[false]], cancellation);
         var crashed = await Task.WhenAll(expired.Select(async silo =>
@@ -130,7 +143,10 @@ internal sealed class SiloLeases(
             logger.DeclaredDead(silo);
     }
 
-    /// <summary>Waits until each silo has renewed its lease, has lost it, or is dead in the table.</summary>
+    /// <summary>
+    /// Returns the silos whose leases have expired, after waiting for each silo to renew its lease, lose it, or be
+    /// declared dead.
+    /// </summary>
     private async Task<List<SiloAddress>> FindExpiredAsync(List<SiloAddress> silos, CancellationToken cancellation)
     {
         if (silos.Count == 0) return silos;

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Providers.Membership;
 
 /// <summary>
-/// The membership table of a silo, which can stop although the store does not record it: the store may be full, or have
-/// no majority, as for the last silo with a replica.
+/// A membership table that lets its silo shut down even if the new status cannot be stored. The store may be full, or
+/// have no majority, as when the last silo with a replica stops.
 /// </summary>
 /// <remarks>
 /// Orleans would retry for minutes, with pauses of up to a minute, whatever the host's timeout. The client has already
@@ -14,18 +14,21 @@ internal sealed class SiloMembershipTable(
     ProviderStore store, ILocalSiloDetails self, ILogger<SiloMembershipTable> logger)
     : ApplicationMembershipTable(store)
 {
-    /// <summary>The ETag of a table that was not read from the store.</summary>
+    /// <summary>The ETag that marks a cached copy of the table, returned while the store is unavailable.</summary>
     private const string Remembered = "";
 
     private readonly SiloStop _stop = store.Stop;
     private volatile MembershipTableData? _last;
 
-    /// <summary>Why the stop could not be recorded, until Orleans has retried that change of status.</summary>
+    /// <summary>
+    /// The store error that kept a shutdown status from being written. Cleared when Orleans retries the write.
+    /// </summary>
     private volatile string? _failure;
 
+    /// <summary>Reads the table. If the store fails during shutdown, returns the last copy that was read.</summary>
     /// <remarks>
-    /// The last table is returned with the version before its own. Orleans adds one when it changes its row, so it
-    /// never shows other silos a version that the store has not issued.
+    /// The copy's version is lowered by one. Orleans adds one when it changes its row, so it never shows other silos a
+    /// version that the store has not issued.
     /// </remarks>
     public override async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken)
     {

@@ -3,18 +3,21 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers.Membership;
 
 /// <summary>
-/// Silos that start or stop together take turns at changing their rows. Orleans pauses for two to four seconds after a
-/// lost compare-and-set of the table, and longer after each further one.
+/// A lock on the membership table, so that silos that start or stop together update it in turn. Orleans backs off for
+/// two to four seconds after a failed compare-and-set of the table, and longer after each further one.
 /// </summary>
-/// <remarks>The turn is a key that expires. It only saves time: a silo that does not get it proceeds without.</remarks>
+/// <remarks>
+/// The lock is a key that expires. It is only an optimization: a silo that cannot get it proceeds anyway.
+/// </remarks>
 internal sealed class TableLock(ProviderStore store) : ILifecycleParticipant<ISiloLifecycle>
 {
-    // The stages in which Orleans writes these statuses. When it stops, it writes ShuttingDown in that of Active.
+    // The lifecycle stages in which Orleans writes each membership status. ShuttingDown is written when the Active
+    // stage stops.
     private const int Joining = ServiceLifecycleStage.AfterRuntimeGrainServices;
     private const int Active = ServiceLifecycleStage.BecomeActive;
     private const int Dead = ServiceLifecycleStage.RuntimeInitialize + 1;
 
-    /// <summary>A store that is down must not delay the stop of a silo.</summary>
+    /// <summary>Write options with a short deadline, so that a store that is down does not hold up shutdown.</summary>
     private static readonly WriteOptions ShortDeadline = new() { Deadline = TimeSpan.FromMilliseconds(500) };
 
     private static readonly WriteOptions Acquire =
@@ -22,15 +25,20 @@ internal sealed class TableLock(ProviderStore store) : ILifecycleParticipant<ISi
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>About as long as Orleans would pause.</summary>
+    /// <summary>The longest wait for the lock: about as long as Orleans would back off after a conflict.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
     private readonly string _key = $"{ProviderKeys.Cluster(store.ClusterId)}turn";
 
-    /// <summary>The revision of the key while this silo has the turn. Stages run one after the other.</summary>
+    /// <summary>
+    /// The revision of the lock key while this silo holds it. Not synchronized, because stages run one at a time.
+    /// </summary>
     private long? _held;
 
-    /// <summary>Stages start in ascending order, and stop in descending order.</summary>
+    /// <summary>
+    /// Takes and releases the lock around each stage that writes the table. Stages start in ascending order, and stop
+    /// in descending order.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
         Subscribe(Joining - 1, AcquireAsync, null);

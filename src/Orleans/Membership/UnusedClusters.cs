@@ -17,7 +17,10 @@ internal sealed class UnusedClusters(
     ProviderStore store, IOptions<ClusterMembershipOptions> options, ILogger<UnusedClusters> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>A silo of another cluster is not declared dead sooner, whatever the options of this one say.</summary>
+    /// <summary>
+    /// The least time without a heartbeat before a silo of another cluster is declared dead, whatever this silo's
+    /// options say.
+    /// </summary>
     private static readonly TimeSpan ShortestSilence = TimeSpan.FromDays(1);
 
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -28,7 +31,7 @@ internal sealed class UnusedClusters(
             return Task.CompletedTask;
         });
 
-    /// <returns>What the keys of each cluster of the service begin with.</returns>
+    /// <returns>The key prefix of each cluster of the service.</returns>
     public static async Task<List<string>> ListAsync(ProviderStore store, CancellationToken cancellation)
     {
         var (clusters, range) = (new List<string>(), new KeyRange { Prefix = Applications.Transient });
@@ -51,7 +54,7 @@ internal sealed class UnusedClusters(
             }
             catch (JsonException)
             {
-                // These keys are the application's own.
+                // Not a cluster: the application wrote these keys itself, so leave them alone.
             }
     }
 
@@ -71,7 +74,7 @@ internal sealed class UnusedClusters(
         }
     }
 
-    /// <param name="cluster">What its keys begin with.</param>
+    /// <param name="cluster">The key prefix of the cluster.</param>
     private async Task CleanAsync(string cluster, CancellationToken cancellation)
     {
         if (await HasLeaseAsync(cluster, cancellation)) return;
@@ -106,7 +109,10 @@ internal sealed class UnusedClusters(
         IMembershipTable table, CancellationToken cancellation) =>
         [.. (await table.ReadAllAsync(cancellation)).Members.Select(row => row.Item1)];
 
-    /// <summary>Without a vote, whose time would keep the row for another expiration.</summary>
+    /// <summary>
+    /// Marks a silo dead, unless it has sent a new heartbeat. Adds no suspect vote, because the vote's time would keep
+    /// the row for another expiration period.
+    /// </summary>
     private static async Task<bool> TryDeclareDeadAsync(
         OtherTable table, MembershipEntry silo, CancellationToken cancellation)
     {
@@ -116,7 +122,10 @@ internal sealed class UnusedClusters(
         return await table.UpdateRowAsync(row, etag, read.Version.Next(), cancellation);
     }
 
-    /// <summary>As <see cref="SiloLeases"/> decides it. A silo of this cluster may have the address now.</summary>
+    /// <summary>
+    /// Whether the silos have crashed: their ports accept no connection, and their cluster has no lease. Addresses that
+    /// a silo of our own cluster now uses are not probed.
+    /// </summary>
     private async Task<bool> AreGoneAsync(string cluster, MembershipEntry[] silos, CancellationToken cancellation)
     {
         var own = (await ReadSilosAsync(new ApplicationMembershipTable(store), cancellation))
@@ -131,7 +140,10 @@ internal sealed class UnusedClusters(
     private async Task<bool> HasLeaseAsync(string cluster, CancellationToken cancellation) =>
         await store.FirstKeyAsync(new() { Prefix = ProviderKeys.Leases(cluster) }, cancellation) is not null;
 
-    /// <summary>The id of the cluster cannot be derived from its keys, which may have shortened it.</summary>
+    /// <summary>
+    /// The membership table of another cluster. It is addressed by key prefix, because the prefix may hold only a
+    /// shortened cluster id.
+    /// </summary>
     private sealed class OtherTable(ProviderStore store, string cluster) : ApplicationMembershipTable(store)
     {
         protected override string KeyOf(string clusterId) => ProviderKeys.Members(cluster);

@@ -4,7 +4,9 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>Logs at the start what earlier silos have lost. From then on, such a report expires.</summary>
+/// <summary>
+/// Logs, at startup, the reports of lost grain states that earlier silos stored, and then sets them to expire.
+/// </summary>
 internal sealed class EarlierLosses(NoticeBoard board, ILogger<EarlierLosses> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -15,7 +17,9 @@ internal sealed class EarlierLosses(NoticeBoard board, ILogger<EarlierLosses> lo
 
     private readonly DateTimeOffset _startedAt = RealTime.Clock.GetUtcNow();
 
-    /// <summary>The keys that this silo has logged. It looks only until the stops that it has found are over.</summary>
+    /// <summary>
+    /// The keys of the reports already logged. The set stays small: polling ends once no other silo is stopping.
+    /// </summary>
     private readonly HashSet<string> _logged = [];
 
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -31,11 +35,12 @@ internal sealed class EarlierLosses(NoticeBoard board, ILogger<EarlierLosses> lo
         var (store, isAnyStopping) = (board.Store, false);
         await foreach (var entry in store.ListAsync(SiloNotice.Losses, cancellation))
         {
-            // Silos that start together all log it.
+            // Skip reports that were logged before this silo started. Silos that start together all log a report.
             if (entry.ExpiresAt - Kept < _startedAt || Read(entry.Value!) is not { } notice) continue;
             if (notice.Lease is { } lease)
             {
-                // Without its lease, the silo may also have finished and deleted the notice since the listing.
+                // An unfinished stop is no loss while the silo still has its lease. If the lease is gone, read the
+                // notice again: the silo may have finished and deleted it since the listing.
                 var isOpen = await store.GetAsync(lease, cancellation) is not null
                     || (await store.GetAsync(entry.Key, cancellation))?.Revision != entry.Revision;
                 isAnyStopping |= isOpen;

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>Reports last states that this silo has lost: in one log line, in the exit code and in the store.</summary>
+/// <summary>
+/// Reports grain states that this silo failed to save at deactivation: in the log, the exit code and the store.
+/// </summary>
 /// <remarks>
 /// A stop is recorded as unfinished when it begins, because the process may be killed before it can count. Its end
 /// replaces that notice, or deletes it.
@@ -23,7 +25,7 @@ internal sealed class LossReports(
     /// <summary>The pause between two reports of a silo that keeps running.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
 
-    /// <summary>Null if the store was not told that the stop has begun.</summary>
+    /// <summary>The write that tells the store that shutdown has begun; null if none was sent.</summary>
     private Task<bool>? _announcing;
 
     private SiloNotice? _report;
@@ -35,10 +37,13 @@ internal sealed class LossReports(
 
     private string Key => SiloNotice.Losses + board.Address;
 
-    /// <summary>Stages stop in descending order.</summary>
+    /// <summary>
+    /// Subscribes the reporting steps. Stages stop in descending order, so losses are counted after grains are
+    /// deactivated, and logged at the very end.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Before any silo that starts with this one reads the reports.
+        // Upload the previous stop's report early, before silos that start with this one read the reports.
         lifecycle.Subscribe(
             nameof(LossReports), ServiceLifecycleStage.RuntimeStorageServices,
             _ => file?.PostAsync(board) ?? Task.CompletedTask);
@@ -60,7 +65,10 @@ internal sealed class LossReports(
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs before any service stops. A direct call of StopAsync has not signaled the lifetime yet.</summary>
+    /// <summary>
+    /// Stores a provisional report before any service stops, in case the process is killed. Also notes whether the
+    /// process is exiting: a direct call of the host's StopAsync has not signaled ApplicationStopping yet.
+    /// </summary>
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         if (_hasCounted) return Task.CompletedTask;
@@ -79,7 +87,10 @@ internal sealed class LossReports(
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>A loss that cannot be stored stays counted, for the next attempt or for the stop.</summary>
+    /// <summary>
+    /// Stores and logs the losses of a running silo. If the store fails, they are kept for the next attempt or for
+    /// shutdown. Always returns true, to be called again.
+    /// </summary>
     public async Task<bool> ReportWhileRunningAsync()
     {
         if (deactivations.Lost.IsEmpty || deactivations.Lost.Count([], 0) is not { } loss) return true;
@@ -99,7 +110,10 @@ internal sealed class LossReports(
         if (Environment.ExitCode == 0) Environment.ExitCode = ExitCode;
     }
 
-    /// <summary>Embedded replicas stay up for this, since the silo has not yet recorded that it is dead.</summary>
+    /// <summary>
+    /// Counts the states lost during shutdown, and stores the result. Embedded replicas are still running, since this
+    /// silo has not yet recorded that it is dead.
+    /// </summary>
     private async Task CountAsync(CancellationToken timeout)
     {
         var openWrites = await board.Store.Stop.AwaitWritesAsync(timeout);
@@ -110,7 +124,8 @@ internal sealed class LossReports(
                 $"{loss.Grains} grains may have lost their last states when the silo stopped at {Now}: {loss.Details}",
                 loss.Late.Count > 0 ? RaiseTimeouts : CheckLog);
             SetExitCode(null, EventArgs.Empty);
-            // The result of Main replaces the code. A program that calls StopAsync itself may be a test, and go on.
+            // Main's return value overwrites the exit code, so set it again at exit. Skip that if the program called
+            // StopAsync itself: it may be a test that keeps running.
             if (_endsProcess) AppDomain.CurrentDomain.ProcessExit += SetExitCode;
         }
         if (_announcing is not null) await _announcing;

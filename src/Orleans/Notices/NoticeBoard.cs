@@ -2,7 +2,10 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>Stores the notices of one silo. They do not queue behind its last writes, and give up soon.</summary>
+/// <summary>
+/// Stores a silo's warnings and loss reports for 'kv doctor'. These writes have a short deadline, and do not queue
+/// behind those of deactivating grains.
+/// </summary>
 /// <param name="store">
 /// The store of the membership table if there is one, so the silo's lease is beside its notices.
 /// </param>
@@ -12,7 +15,7 @@ internal sealed class NoticeBoard(ProviderStore store, ILocalSiloDetails self)
 
     public ProviderStore Store => store;
 
-    /// <summary>The silo in a key. It is unique, even across restarts.</summary>
+    /// <summary>The silo's address as it appears in keys. It is unique, even across restarts.</summary>
     public string Address => self.SiloAddress.ToParsableString();
 
     public string Lease => ProviderKeys.Lease(ProviderKeys.Cluster(self.ClusterId), self.SiloAddress);

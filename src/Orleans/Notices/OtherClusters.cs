@@ -4,8 +4,8 @@ namespace OrleansKv.Providers.Notices;
 
 /// <summary>Warns while silos of another cluster work on the same states, reminders and streams.</summary>
 /// <remarks>
-/// Every silo has a lease before its second look, so of two clusters the later one finds the other. A lease counts
-/// once it has been renewed: that of a silo that has just stopped is still there for a moment.
+/// Every silo has a lease before its second check, so the later of two clusters always finds the other. Only a lease
+/// that is seen to be renewed counts, since a stopped silo's lease lingers for a moment.
 /// </remarks>
 internal sealed class OtherClusters(
     NoticeBoard board, SiloWarnings warnings, IEnumerable<ProviderRole> roles, IMembershipTable table,
@@ -13,15 +13,18 @@ internal sealed class OtherClusters(
 {
     private const string Subject = "other clusters";
 
-    /// <summary>After the first two, one look in so many searches all clusters that the service ever had.</summary>
+    /// <summary>
+    /// The number of checks between scans of all clusters that the service ever had. The first two checks also scan
+    /// them all.
+    /// </summary>
     private const int SearchEvery = 150;
 
-    /// <summary>Two renewals of a lease.</summary>
+    /// <summary>The pause between checks, long enough for two renewals of a lease.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     private readonly string _own = ProviderKeys.Cluster(self.ClusterId);
 
-    /// <summary>The foreign leases of the last look, by their keys.</summary>
+    /// <summary>The leases of foreign silos that the previous check found, by key.</summary>
     private Dictionary<string, (string Cluster, long Revision)> _seen = [];
     private long _looks;
 
@@ -37,7 +40,8 @@ internal sealed class OtherClusters(
         var clusters = _looks == 0 || _looks % SearchEvery == 1
             ? await UnusedClusters.ListAsync(board.Store, cancellation)
             : [.. _seen.Values.Select(lease => lease.Cluster).Distinct()];
-        // In a table of its own, a silo is a stranger to those with the same ClusterId. They may start at any time.
+        // With another clustering provider, silos with our ClusterId may form a separate cluster. They may start at any
+        // time, so always search our own prefix too.
         var searched = table is ApplicationMembershipTable ? clusters.Except([_own]) : clusters.Union([_own]);
         var found = new Dictionary<string, (string Cluster, long Revision)>();
         var own = members.CurrentSnapshot.Members.Keys.Select(silo => ProviderKeys.Lease(_own, silo));

@@ -4,20 +4,27 @@ using Orleans.Storage;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>A service of Orleans that the program has given to OrleansKv. A later registration replaces it.</summary>
-/// <param name="Name">For messages, such as "grain storage 'Default'".</param>
-/// <param name="Resolve">Returns the provider that has won; null if the silo does not use the service.</param>
-/// <param name="Harm">What follows from a provider for development, as a sentence.</param>
+/// <summary>
+/// An Orleans service for which the program registered OrleansKv. Used to warn if a later registration has replaced
+/// that provider.
+/// </summary>
+/// <param name="Name">The service's name in messages, such as "grain storage 'Default'".</param>
+/// <param name="Resolve">Returns the provider in effect; null if the silo does not use the service.</param>
+/// <param name="Harm">A sentence that says what goes wrong if an in-memory provider is in effect.</param>
 internal sealed record ProviderRole(string Name, Func<IServiceProvider, object?> Resolve, string Harm)
 {
-    /// <summary>The storage of Orleans' streams. A program may keep it in any database, but hardly in memory.</summary>
+    /// <summary>
+    /// The storage of stream subscriptions. Any database will do; only an in-memory one causes a warning.
+    /// </summary>
     public static readonly ProviderRole Subscriptions = new(
         $"grain storage '{ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME}'",
         s => s.GetKeyedService<IGrainStorage>(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME),
         "Explicit subscriptions are lost when silos stop, and their subscribers then miss all events.")
     { IsChosen = false };
 
-    /// <summary>False if any durable provider will do, and the program has not asked for OrleansKv.</summary>
+    /// <summary>
+    /// Whether the program asked for OrleansKv in this role. If not, any durable provider is accepted silently.
+    /// </summary>
     public bool IsChosen { get; init; } = true;
 
     /// <summary>Whether other clusters of the service work on the same keys.</summary>

@@ -17,7 +17,7 @@ internal sealed class SetupChecks(
         ["MemoryAdapterFactory`1"] = "AddMemoryStreams",
     };
 
-    /// <summary>Early, since a silo with the wrong clustering may never join.</summary>
+    /// <summary>Runs the checks in the first stage, since a silo with the wrong clustering may never join.</summary>
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(SetupChecks), ServiceLifecycleStage.First, _ =>
         {
@@ -36,7 +36,8 @@ internal sealed class SetupChecks(
             warnings.Raise(
                 role.Name, $"{problem} {role.Harm}",
                 $"Unless that is intended, remove its call of {calls}, or its section in the configuration.");
-        // Another database loses nothing, and UseOrleansKv has no other way to leave a provider out.
+        // Only log this case: another database loses no data, and overriding a provider is the only way to opt out of
+        // one that UseOrleansKv adds.
         else if (role.IsChosen)
             logger.Warned(problem, "Both were registered, and the later one has won.");
     }

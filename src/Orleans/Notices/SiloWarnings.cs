@@ -9,7 +9,7 @@ internal sealed class SiloWarnings(NoticeBoard board, ILogger<SiloWarnings> logg
 {
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(2);
 
-    /// <summary>Survives a lost renewal.</summary>
+    /// <summary>The time to live of a stored warning, long enough to survive a missed renewal.</summary>
     private static readonly TimeSpan Life = 3 * Renewal;
 
     /// <summary>The current warnings, by subject; a silo has a few subjects for each of its providers.</summary>
@@ -18,12 +18,14 @@ internal sealed class SiloWarnings(NoticeBoard board, ILogger<SiloWarnings> logg
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SiloWarnings), ServiceLifecycleStage.Active + 1, StartAsync, _ =>
         {
-            // The grains' deactivation need not wait for this.
+            // Delete the stored warnings in the background, so as not to delay the deactivation of grains.
             foreach (var subject in _current.Keys) board.TryPostAsync(KeyOf(subject), null).Ignore();
             return Task.CompletedTask;
         });
 
-    /// <param name="subject">Replaces an earlier warning with the same one.</param>
+    /// <param name="subject">
+    /// Identifies the warning. A new warning replaces an earlier one with the same subject.
+    /// </param>
     /// <param name="isForDoctor">False if 'kv doctor' finds the problem by itself.</param>
     public void Raise(string subject, string problem, string advice, bool isForDoctor = true)
     {

@@ -4,16 +4,16 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Providers.Notices;
 
 /// <summary>
-/// Keeps the outcome of a stop for the next start, if the store was no longer there to take it. Only a silo with an
-/// embedded replica has a folder for that.
+/// A file that keeps the shutdown report until the next start, if the store was unavailable. It is in the data folder,
+/// so only a silo with an embedded replica has one.
 /// </summary>
-/// <param name="folder">Returns null if the silo has none.</param>
+/// <param name="folder">Returns the data folder, or null if the silo has none.</param>
 internal sealed class StopFile(Func<string?> folder, ILogger<StopFile> logger)
 {
-    /// <summary>A disk that hangs must not keep the process from ending.</summary>
+    /// <summary>The timeout for writing the file, so that a hung disk cannot keep the process from exiting.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    /// <param name="notice">Null: nothing was lost, so the key is to be deleted.</param>
+    /// <param name="notice">The report to store under the key; null if nothing was lost, which deletes the key.</param>
     public Task KeepAsync(string key, SiloNotice? notice) => TryAsync(path =>
         Task.Run(() => File.WriteAllBytes(path, JsonSerializer.SerializeToUtf8Bytes(new Outcome(key, notice))))
             .WaitAsync(MaxWait, RealTime.Clock));

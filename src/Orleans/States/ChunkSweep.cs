@@ -2,15 +2,21 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Providers.States;
 
-/// <summary>Removes the chunks of dead writers, and of states that were replaced, deleted or have expired.</summary>
+/// <summary>
+/// Garbage-collects the chunks of large states: those of crashed writers, and of states that were replaced, deleted or
+/// have expired.
+/// </summary>
 /// <remarks>
-/// Chunks are removed only once the key of their state proves that it will never name them, so no clock can cost a
-/// state. Time only decides when a silent writer is fenced; if it is alive after all, it begins its write again.
+/// Chunks are removed only once the state's key proves that it will never refer to them, so a wrong clock cannot lose a
+/// state. Time only decides when a silent writer is fenced; if it is alive, it restarts its write.
 /// </remarks>
 internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>What each generation adds to the pause, so that a silo reads at most 20 states a second.</summary>
+    /// <summary>
+    /// The extra pause between sweeps for each set of chunks found, so that a silo averages at most 20 state reads a
+    /// second.
+    /// </summary>
     private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
@@ -18,7 +24,10 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
     /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
 
-    /// <summary>The revisions of the records whose writes were undecided in the last pass.</summary>
+    /// <summary>
+    /// The chunked writes that were unfinished in the previous pass, with the revisions of their records. An unchanged
+    /// revision means that the writer has gone silent.
+    /// </summary>
     private Dictionary<Guid, long> _undecided = [];
 
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -28,8 +37,10 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
             return Task.CompletedTask;
         });
 
-    /// <summary>One pass over all generations.</summary>
-    /// <returns>How many there were.</returns>
+    /// <summary>
+    /// Checks every generation (the chunks of one write), and deletes those that are no longer needed.
+    /// </summary>
+    /// <returns>The number of generations found.</returns>
     public async Task<int> SweepAsync(CancellationToken cancellation)
     {
         var (undecided, count) = (new Dictionary<Guid, long>(), 0);
@@ -51,7 +62,10 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
         return count;
     }
 
-    /// <summary>A state that expires is left alone: a fence would change its expiry, and the expiry is one.</summary>
+    /// <summary>
+    /// Changes the state's key so that a stalled write can no longer commit. A state with a time to live is left alone:
+    /// a fence would remove its expiry, and expiring stops the write anyway.
+    /// </summary>
     private Task FenceAsync(string key, ReadResult.Found current, CancellationToken cancellation) =>
         StateHead.IsPlaceholder(current.Value) ? store.DeleteAsync(key, current.Revision, cancellation)
         : current.ExpiresAt is null ? StoredStates.FenceAsync(store, key, current.Revision, cancellation)

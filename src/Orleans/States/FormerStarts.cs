@@ -13,15 +13,20 @@ internal sealed class FormerStarts(IServiceProvider services)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
-    /// <summary>The name of the storage that each step belongs to.</summary>
+    /// <summary>The name of the former storage that owns each lifecycle subscription.</summary>
     private readonly ConcurrentDictionary<(string Observer, int Stage), string> _steps = new();
 
-    /// <summary>The storages with steps that have not succeeded yet. It is locked while their steps change.</summary>
+    /// <summary>
+    /// The storages whose startup steps have not all succeeded, by name. Also the lock for their queues of steps.
+    /// </summary>
     private readonly ConcurrentDictionary<string, Pending> _pending = new();
 
     private SiloWarnings Warnings => services.GetRequiredService<SiloWarnings>();
 
-    /// <summary>Learns the steps of a storage, before it subscribes them to the lifecycle of the silo.</summary>
+    /// <summary>
+    /// Records the lifecycle subscriptions of a storage in a dry run, so that the real ones can be recognized and
+    /// wrapped.
+    /// </summary>
     public void Add(string name, IGrainStorage storage)
     {
         if (_steps.Values.Contains(name) || storage is not ILifecycleParticipant<ISiloLifecycle> participant) return;
@@ -31,7 +36,9 @@ internal sealed class FormerStarts(IServiceProvider services)
     /// <returns>Why the storage has not started; null if it has.</returns>
     public Exception? FailureOf(string name) => _pending.GetValueOrDefault(name)?.Failure;
 
-    /// <returns>The given observer, unless it is a step of a former storage.</returns>
+    /// <returns>
+    /// A wrapper that tolerates a failed start if the observer belongs to a former storage; otherwise the observer.
+    /// </returns>
     public ILifecycleObserver Wrap(string observerName, int stage, ILifecycleObserver observer) =>
         _steps.TryGetValue((observerName, stage), out var name) ? new Tolerant(this, name, observer) : observer;
 
@@ -85,7 +92,8 @@ internal sealed class FormerStarts(IServiceProvider services)
         }
     }
 
-    /// <param name="Steps">In the order of their stages.</param>
+    /// <summary>A storage that has failed to start.</summary>
+    /// <param name="Steps">Its remaining startup steps, in stage order.</param>
     private sealed record Pending(Exception Failure, Queue<ILifecycleObserver> Steps);
 
     private sealed class Tolerant(FormerStarts starts, string name, ILifecycleObserver step) : ILifecycleObserver
@@ -97,7 +105,7 @@ internal sealed class FormerStarts(IServiceProvider services)
             starts.FailureOf(name) is null ? step.OnStop(cancellationToken) : Task.CompletedTask;
     }
 
-    /// <summary>A lifecycle that never starts.</summary>
+    /// <summary>A fake lifecycle that only reports what subscribes to it.</summary>
     private sealed class Recorder(Action<(string Observer, int Stage)> note) : ISiloLifecycle, IDisposable
     {
         public int HighestCompletedStage => int.MinValue;
@@ -112,7 +120,7 @@ internal sealed class FormerStarts(IServiceProvider services)
 
         public void Dispose()
         {
-            // It keeps no subscription.
+            // Nothing to release: subscriptions are reported, not kept.
         }
     }
 }

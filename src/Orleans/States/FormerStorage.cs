@@ -7,15 +7,16 @@ namespace OrleansKv.Providers.States;
 
 /// <summary>The grain storage that an application is migrating from. It is only read.</summary>
 /// <remarks>
-/// A migrated state is not deleted there: two stores cannot change together, and that one may be down. The state leaves
-/// a marker in a key of its own, which outlasts a clear, an expiry and a silo without the option.
+/// A migrated state is not deleted there: two stores cannot change atomically, and the former one may be down. Instead,
+/// a separate marker key records the migration. It remains even if the state is cleared or expires, or a silo runs
+/// without the FormerStorage option.
 /// </remarks>
 internal sealed class FormerStorage(string name, IGrainStorage storage, FormerStarts starts, Meter? meter)
 {
     private readonly Counter<long>? _reads = meter?.CreateCounter<long>(
         "orleanskv.storage.former.reads", "{read}", "Reads of a former grain storage, by their outcome.");
 
-    /// <param name="name">The value of the option.</param>
+    /// <param name="name">The value of the FormerStorage option.</param>
     /// <returns>Null if the option is not set.</returns>
     /// <exception cref="OrleansConfigurationException">The name is not valid.</exception>
     public static FormerStorage? Named(string? name, IServiceProvider services)
@@ -33,9 +34,9 @@ internal sealed class FormerStorage(string name, IGrainStorage storage, FormerSt
             + "its own, as in AddRedisGrainStorage(\"former\", ...), and set the option to that name.");
     }
 
-    /// <returns>Whether it has the state.</returns>
+    /// <returns>Whether the former storage has the state.</returns>
     /// <exception cref="OrleansException">
-    /// It has failed. Its own exception is not attached, because Orleans may be unable to send it to the caller.
+    /// The former storage failed. Its exception is not attached, because Orleans may be unable to serialize it.
     /// </exception>
     public async Task<bool> ReadAsync<T>(string stateName, GrainId grain, IGrainState<T> state, CancellationToken stop)
     {

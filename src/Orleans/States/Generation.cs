@@ -5,8 +5,8 @@ using OrleansKv.Client;
 namespace OrleansKv.Providers.States;
 
 /// <summary>
-/// The chunks of one write of a state. Its record is written before them and deleted after them, so whoever finds the
-/// record can remove all that a dead writer has left.
+/// The record of the chunks of one write of a large state. It is stored before the chunks and deleted after them, so a
+/// sweep can find everything that a crashed writer left.
 /// </summary>
 /// <param name="State">The key of the state.</param>
 /// <param name="Base">
@@ -15,7 +15,7 @@ namespace OrleansKv.Providers.States;
 /// </param>
 internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
 {
-    /// <summary>Chunks that are read or written at a time.</summary>
+    /// <summary>How many chunks are read or written concurrently.</summary>
     public const int Window = 4;
 
     private const int DeleteWindow = 32;
@@ -23,7 +23,7 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
     [JsonIgnore]
     public string Key => StateHead.RecordKey(Id);
 
-    /// <returns>Null if the key is the application's own.</returns>
+    /// <returns>The record in the entry; null if the entry holds other data, written by the application.</returns>
     public static Generation? Of(KeyEntry entry)
     {
         try
@@ -37,7 +37,10 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
         }
     }
 
-    /// <summary>Only for a generation that no head names, now or later. Anyone may do it, and more than once.</summary>
+    /// <summary>
+    /// Deletes a generation's chunks, then its record. The caller must know that no state refers to it or ever will.
+    /// Any silo may call this, even repeatedly.
+    /// </summary>
     public static async Task DeleteAsync(ProviderStore store, Guid id, int chunks, CancellationToken cancellation)
     {
         foreach (var numbers in Enumerable.Range(0, chunks).Chunk(DeleteWindow))
@@ -48,7 +51,10 @@ internal sealed record Generation(Guid Id, string State, long Base, int Chunks)
 
     public Value ToValue() => new(JsonSerializer.SerializeToUtf8Bytes(this, JsonSerializerOptions.Web), Value.Json);
 
-    /// <summary>A head of an unknown format may name any generation.</summary>
+    /// <summary>
+    /// Whether the stored state may refer to this generation's chunks. True for a large state in an unknown format, to
+    /// be safe.
+    /// </summary>
     /// <param name="current">What the key of the state holds; null: nothing.</param>
     public bool MayBeNamedBy(ReadResult.Found? current) =>
         current is { Value.ContentType: StateHead.MediaType } && (StateHead.Of(current.Value)?.Generation ?? Id) == Id;

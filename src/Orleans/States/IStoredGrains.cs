@@ -5,28 +5,35 @@ namespace Orleans.Storage;
 /// as a keyed service under the name of each provider, and as a plain service for the default one.
 /// </summary>
 /// <remarks>
-/// Grains come in the order of their keys. A list is no snapshot: it has every grain that had a state all the while,
-/// once, and may have those whose state was written or cleared meanwhile. Providers that share a store and a service id
-/// share their grains. A failure of the store is an <see cref="OrleansException"/>.
+/// Grains are listed in key order. A listing is not a snapshot: a grain whose state exists throughout appears exactly
+/// once, and one whose state is created or cleared meanwhile may or may not appear. Providers with the same store,
+/// service id and key space list the same grains. Store failures throw <see cref="OrleansException"/>.
 /// </remarks>
 public interface IStoredGrains
 {
-    /// <summary>One page of the grains that have any state.</summary>
-    /// <param name="type">As in the ids of the grains, such as "account" for the class AccountGrain.</param>
+    /// <summary>Lists one page of the grains that have any stored state.</summary>
+    /// <param name="type">The grain type, such as "account" for the class AccountGrain.</param>
     /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
     /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="ArgumentException">The limit is out of range, or the cursor is of another list.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="ArgumentException">
+    /// The limit is out of range, or the cursor is from another listing.
+    /// </exception>
     Task<StoredGrainPage<GrainId>> ListPageAsync(
         GrainType type, string? cursor = null, int limit = 1000, CancellationToken cancellationToken = default);
 
-    /// <summary>One page of the grains that have a state of this name, with it. Large states shorten a page.</summary>
-    /// <param name="type">As in the ids of the grains, such as "account" for the class AccountGrain.</param>
-    /// <param name="stateName">As in [PersistentState]; "state" for a Grain&lt;T&gt;.</param>
+    /// <summary>
+    /// Lists one page of the grains that have the named state, together with that state. A page has fewer items if the
+    /// states are large.
+    /// </summary>
+    /// <param name="type">The grain type, such as "account" for the class AccountGrain.</param>
+    /// <param name="stateName">The state name in [PersistentState]; "state" for a Grain&lt;T&gt;.</param>
     /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
     /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="ArgumentException">The limit is out of range, or the cursor is of another list.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="ArgumentException">
+    /// The limit is out of range, or the cursor is from another listing.
+    /// </exception>
     Task<StoredGrainPage<StoredGrain<T>>> ListStatesPageAsync<T>(
         GrainType type, string stateName, string? cursor = null, int limit = 1000,
         CancellationToken cancellationToken = default);
@@ -34,19 +41,21 @@ public interface IStoredGrains
     /// <summary>All grains that have any state. Pages are fetched during the enumeration.</summary>
     IAsyncEnumerable<GrainId> ListAsync(GrainType type, CancellationToken cancellationToken = default);
 
-    /// <summary>All grains that have a state of this name, with it. Pages are fetched during the enumeration.</summary>
+    /// <summary>
+    /// Lists all grains that have the named state, together with that state. Pages are fetched during the enumeration.
+    /// </summary>
     IAsyncEnumerable<StoredGrain<T>> ListStatesAsync<T>(
         GrainType type, string stateName, CancellationToken cancellationToken = default);
 }
 
 /// <summary>A grain with its state as it is stored.</summary>
-/// <param name="Id">For IGrainFactory.GetGrain.</param>
-/// <param name="State">An active grain may have changed it in memory since.</param>
-/// <param name="ETag">Changes with every write.</param>
+/// <param name="Id">The grain's id, which IGrainFactory.GetGrain accepts.</param>
+/// <param name="State">The stored state. An active grain may have a newer one in memory.</param>
+/// <param name="ETag">The version of the state, which changes with every write.</param>
 public sealed record StoredGrain<T>(GrainId Id, T State, string ETag);
 
 /// <summary>One page of a list of grains.</summary>
-/// <param name="Items">In the order of their keys.</param>
+/// <param name="Items">The grains, in key order.</param>
 /// <param name="Cursor">Continues the list, in any silo and at any time; null after the last page.</param>
 /// <param name="Unlisted">
 /// The stored keys of grains that were left out, because their own keys have more than 256 bytes and are stored as a

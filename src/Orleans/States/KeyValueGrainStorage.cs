@@ -4,7 +4,10 @@ using Orleans.Transactions;
 
 namespace OrleansKv.Providers.States;
 
-/// <summary>One key for each state of a grain. The ETag is the revision, and every change is conditional.</summary>
+/// <summary>
+/// Orleans grain storage with one key for each state. The ETag is the key's revision, and every change is conditional
+/// on it.
+/// </summary>
 /// <remarks>
 /// Revisions of a key never repeat, not even after it was deleted, so an old ETag never becomes valid again. Orleans
 /// deactivates a grain whose call ends with an <see cref="InconsistentStateException"/>.
@@ -18,13 +21,17 @@ internal sealed class KeyValueGrainStorage(
 
     public StoredStates States { get; } = new(store, timeToLive);
 
-    /// <summary>Has the states that are absent here and have no marker. Null: there is none.</summary>
+    /// <summary>
+    /// The storage being migrated from, read for states that are absent here and not marked as migrated; null if none.
+    /// </summary>
     public FormerStorage? Former { get; init; }
 
-    /// <summary>Null: the keys that all storages share.</summary>
+    /// <summary>
+    /// The name that separates this storage's keys from those of others; null to use the shared keys.
+    /// </summary>
     public string? KeySpace { get; init; }
 
-    /// <summary>Null if the silo has no other storage.</summary>
+    /// <summary>Detects two storages using the same key; null if the silo has no other storage.</summary>
     public StateClaims? Claims { get; init; }
 
     public T Deserialize<T>(StoredState state) => serializer.Deserialize<T>(new BinaryData(state.Bytes)) ?? Create<T>();
@@ -69,12 +76,14 @@ internal sealed class KeyValueGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
         ChangeAsync(new(stateName, grainId, grainState.ETag, KeySpace), grainState, isClear: true, cancellationToken);
 
-    /// <summary>Conflicts and cancellations are part of normal operation.</summary>
+    /// <summary>
+    /// Whether an exception should be logged as a storage failure. Conflicts and cancellations are normal.
+    /// </summary>
     private static bool IsFault(Exception e) => e is not (InconsistentStateException or OperationCanceledException);
 
     /// <summary>
-    /// Copies a state from the former storage, at most once: a marker is created with the copy, and outlasts it. So the
-    /// state does not come back, however it ends.
+    /// Copies a state from the former storage, at most once. A permanent marker is written with the copy, so a state
+    /// that is later cleared or expires is not copied again.
     /// </summary>
     /// <returns>What is stored afterward, by this call or another.</returns>
     private async Task<StoredState?> MigrateAsync<T>(FormerStorage former, Row row, CancellationToken cancellation)
@@ -122,7 +131,8 @@ internal sealed class KeyValueGrainStorage(
 
     private async Task ClearAsync<T>(Row row, IGrainState<T> state, CancellationToken cancellation)
     {
-        // A state that was not copied has no marker yet. With a wrong ETag, the marker must not hide the former state.
+        // Mark the state as migrated, or the next read would bring it back from the former storage. Skip that if the
+        // caller has an ETag but nothing is stored: the clear will fail, and must not hide the former state.
         if (Former is not null && await store.GetAsync(row.Marker, cancellation) is null
             && (row.Condition == Condition.Absent || await RevisionAsync(row, cancellation) is not null))
             await store.SetAsync(row.Marker, StoredStates.Marker, null, cancellation);
@@ -149,7 +159,10 @@ internal sealed class KeyValueGrainStorage(
         return bytes;
     }
 
-    /// <summary>The record of a transactional state holds the prepared states beside the committed one.</summary>
+    /// <summary>
+    /// The size limit for a type of state. It is higher for transactional state, whose record also holds the prepared
+    /// versions.
+    /// </summary>
     private static int LimitOf(Type state) =>
         state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
             ? StateHead.LongestState
@@ -160,7 +173,7 @@ internal sealed class KeyValueGrainStorage(
 
     private T Create<T>() => activators.GetActivator<T>().Create();
 
-    /// <summary>A state as its grain last read or wrote it.</summary>
+    /// <summary>Identifies a grain's state, with the ETag that the grain last saw.</summary>
     private readonly record struct Row(string Name, GrainId Grain, string? ETag, string? Space)
     {
         public string Key { get; } = ProviderKeys.State(Grain, Name, Space);

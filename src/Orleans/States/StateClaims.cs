@@ -47,7 +47,10 @@ internal sealed class StateClaims(IGrainContextAccessor grains, SiloWarnings war
         return table;
     }
 
-    /// <summary>The options do not tell: two lists of nodes, or two clients, may lead to one store.</summary>
+    /// <summary>
+    /// Whether two providers use the same store, tested by writing a key through one and reading it through the other.
+    /// Comparing options would not do: different addresses or clients may lead to one store.
+    /// </summary>
     private async Task<bool> AreOneStoreAsync(ProviderStore one, ProviderStore other, CancellationToken cancellation)
     {
         if (one.Client == other.Client) return true;
@@ -60,7 +63,9 @@ internal sealed class StateClaims(IGrainContextAccessor grains, SiloWarnings war
     /// <summary>The storages through which each key was used, in the order of their first use.</summary>
     private sealed class Table
     {
-        /// <summary>A grain has a few states. The table of a caller that uses more is emptied at this size.</summary>
+        /// <summary>
+        /// The size at which the table is emptied, to bound its memory. A grain normally has only a few states.
+        /// </summary>
         private const int MaxKeys = 4096;
 
         private readonly Dictionary<string, ProviderStore[]> _storages = [];

@@ -5,7 +5,10 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers.States;
 
-/// <summary>The grains of a type are a range of keys. A cursor is the key at which the next page begins.</summary>
+/// <summary>
+/// Lists the grains of a type by scanning the key range of their states. A cursor is the key at which the next page
+/// begins.
+/// </summary>
 internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage storage, ILogger<StoredGrains> logger)
     : IStoredGrains
 {
@@ -64,8 +67,10 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
             : throw new ArgumentException($"This is not a cursor of a list of the type {type}.", nameof(cursor));
     }
 
-    /// <param name="name">The name of the state, as in its key; null: any state, which is not opened.</param>
-    /// <param name="open">Returns whether the state still exists, the item, and the bytes that it took.</param>
+    /// <param name="name">The escaped state name to match; null matches any state.</param>
+    /// <param name="open">
+    /// Loads an item. Returns whether the state still exists, the item, and its size in bytes.
+    /// </param>
     private async Task<StoredGrainPage<T>> PageAsync<T>(
         GrainType type, string? name, ListQuery query, Func<GrainId, KeyEntry, ValueTask<(bool, T, int)>> open,
         CancellationToken cancellation)
@@ -73,7 +78,8 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         var (items, unlisted, bytes) = (new List<T>(), new List<string>(), 0L);
         while (true)
         {
-            // Always with values: nothing else tells a placeholder from a state.
+            // Values are always fetched: only the value distinguishes a state from the placeholder of an unfinished
+            // write.
             var page = await store.ListPageAsync(query, cancellation);
             foreach (var entry in page.Entries.Where(entry => !StateHead.IsPlaceholder(entry.Value!)))
             {

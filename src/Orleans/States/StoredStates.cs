@@ -11,31 +11,42 @@ namespace OrleansKv.Providers.States;
 /// </summary>
 internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 {
-    /// <summary>A change begins again only after a placeholder or a fence, and neither comes often.</summary>
+    /// <summary>
+    /// The most attempts of a change. It is retried only if the revision changed but the state did not, because of a
+    /// placeholder or a sweep's fence, which is rare.
+    /// </summary>
     private const int Attempts = 4;
 
-    /// <summary>A transaction holds no more than a value does, including two keys.</summary>
+    /// <summary>
+    /// The largest state that is stored as is in one transaction with its migration marker: the value limit, less room
+    /// for the keys.
+    /// </summary>
     private const int BytesBesideMarker = Limits.ValueBytes - (4 * Limits.KeyBytes);
 
     private static readonly WriteOptions ForPlaceholder =
         WriteOptions.IfAbsent with { TimeToLive = StateHead.PlaceholderLife };
 
-    /// <summary>A long write shows in this interval that it is alive: see <see cref="ChunkSweep"/>.</summary>
+    /// <summary>
+    /// How often a long write touches its record, so that <see cref="ChunkSweep"/> does not consider it abandoned.
+    /// </summary>
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The chunks that belong to an ETag, for as long as a grain holds that very string. So a change knows what it
-    /// replaces without a read. If the ETag is a copy, the chunks are left to the sweep.
+    /// Maps each ETag, by string identity, to the chunks of its state, so that a write can delete the old chunks
+    /// without a read. If a grain passes a copy of the string, the background sweep deletes them instead.
     /// </summary>
     private readonly ConditionalWeakTable<string, Replaced> _chunks = [];
 
-    /// <summary>The value of a marker: only its existence matters.</summary>
+    /// <summary>
+    /// The value of a key that marks a state as migrated. It is empty, since only the key's existence matters.
+    /// </summary>
     public static Value Marker { get; } = Value.FromText("");
 
     /// <returns>Null if there is no state.</returns>
     public async Task<StoredState?> ReadAsync(string key, CancellationToken cancellation) =>
         await OpenAsync(key, await store.GetAsync(key, cancellation), cancellation);
 
+    /// <summary>Turns a key's value into the serialized state, reading its chunks if it has any.</summary>
     /// <param name="found">What the key held when it was read or listed.</param>
     /// <returns>The state that was found, or a later one if it has been replaced; null if there is none.</returns>
     public async ValueTask<StoredState?> OpenAsync(string key, ReadResult.Found? found, CancellationToken cancellation)
@@ -58,8 +69,11 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         return null;
     }
 
-    /// <param name="etag">What the caller last read or wrote; <paramref name="expected"/> says the same.</param>
-    /// <param name="state">Null deletes it.</param>
+    /// <summary>Writes or deletes a state by compare-and-set.</summary>
+    /// <param name="etag">
+    /// The ETag that the caller last saw; <paramref name="expected"/> is the matching condition.
+    /// </param>
+    /// <param name="state">The serialized state; null deletes it.</param>
     /// <param name="marker">A key that must be absent, and is created together with the state; null: none.</param>
     /// <returns>Committed with the new ETag, ConditionFailed or Unknown.</returns>
     /// <exception cref="OrleansException">The state was definitely not changed.</exception>
@@ -95,8 +109,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     }
 
     /// <summary>
-    /// Ends every write that builds on this revision, by a change that keeps the state. Its id depends on nothing but
-    /// the revision, so a retry tells whether the next revision came about in this way.
+    /// Raises the key's revision without changing the state, so that pending writes that expect the given revision
+    /// fail. The idempotency key depends only on that revision, so calling this again reveals whether the next revision
+    /// was a fence or a real write.
     /// </summary>
     /// <returns>Committed if the next revision is the fence.</returns>
     public static Task<WriteResult> FenceAsync(
@@ -104,7 +119,8 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         store.TouchAsync(key, WriteOptions.IfRevision(revision) with { IdempotencyKey = $"fence {revision}" }, stop);
 
     /// <summary>
-    /// Only an object or an array without space around it, which every interface of the store returns byte for byte.
+    /// Whether a state can be stored as JSON. It must be an object or array without surrounding whitespace, which every
+    /// interface of the store returns byte for byte.
     /// </summary>
     private static bool IsJson(ReadOnlySpan<byte> bytes)
     {
@@ -137,8 +153,10 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
             : store.SetBothAsync(new(key, value!, options), new(marker, Marker, WriteOptions.IfAbsent), cancellation);
     }
 
-    /// <summary>A condition may have failed although the state is still the one that the caller knows.</summary>
-    /// <returns>The condition that stands for that state now; null if it has changed.</returns>
+    /// <summary>
+    /// Checks whether a condition failed only because of a fence or a placeholder, which leave the state unchanged.
+    /// </summary>
+    /// <returns>The condition to retry with; null if the state has really changed.</returns>
     private async Task<Condition?> SameStateAsync(
         string key, string? etag, Condition expected, WriteResult.ConditionFailed failed, CancellationToken stop)
     {
@@ -152,12 +170,14 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
                 : null;
     }
 
-    /// <returns>The result, and the condition that it is about.</returns>
+    /// <summary>Writes the chunks of a large state, then points the state's key at them by compare-and-set.</summary>
+    /// <returns>The result, and the condition used: for a new state, the revision of its placeholder.</returns>
     private async Task<(WriteResult, Condition)> WriteChunkedAsync(
         string key, Condition expected, StateHead head, IReadOnlyList<ReadOnlyMemory<byte>> chunks, string? marker,
         CancellationToken cancellation)
     {
-        // "Absent" can become true again, so a write that depends on it could never be ruled out.
+        // Write a placeholder to get a revision to depend on. A key can become absent again, so a sweep could never be
+        // sure that a write conditional on absence will not commit later.
         if (expected == Condition.Absent)
         {
             if (await store.SetAsync(key, StateHead.Placeholder, ForPlaceholder, cancellation) is not { } taken)
@@ -175,7 +195,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
             new WriteResult.ConditionFailed((await store.GetAsync(key, cancellation))?.Revision);
     }
 
-    /// <returns>False if a sweep has removed the generation: the state's key is no longer at its base.</returns>
+    /// <returns>
+    /// False if a sweep has removed the generation, because the state's key no longer has the expected revision.
+    /// </returns>
     private async Task<bool> WriteChunksAsync(
         Generation generation, IReadOnlyList<ReadOnlyMemory<byte>> chunks, CancellationToken cancellation)
     {
@@ -199,13 +221,13 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         }
         catch (Exception e) when (e is OrleansException or OperationCanceledException)
         {
-            // The store may be down, so the caller does not wait. If it is full, this makes room again.
+            // Delete the chunks in the background, since the store may be down. If it is full, this frees space.
             store.Stop.RunUntilStop(stop => TryDeleteAsync(generation.Id, generation.Chunks, stop));
             throw;
         }
     }
 
-    /// <returns>Null if one is missing.</returns>
+    /// <returns>The chunks in order; null if one is missing.</returns>
     private async Task<List<ReadOnlyMemory<byte>>?> ReadChunksAsync(StateHead head, CancellationToken cancellation)
     {
         var chunks = new List<ReadOnlyMemory<byte>>(head.Chunks);
@@ -228,7 +250,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         }
         catch (Exception e) when (e is OrleansException or OperationCanceledException)
         {
-            // The outcome of the write does not depend on it, and the sweep removes the rest.
+            // Cleanup does not affect the write's outcome, and the sweep removes the remaining chunks.
         }
     }
 
@@ -243,5 +265,6 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     private sealed record Replaced(string Key, Guid Generation, int Chunks);
 }
 
-/// <param name="Bytes">As the serializer wrote them.</param>
+/// <summary>A serialized grain state with its ETag.</summary>
+/// <param name="Bytes">The serializer's output, uncompressed.</param>
 internal readonly record struct StoredState(ReadOnlyMemory<byte> Bytes, string ETag);

@@ -24,7 +24,7 @@ internal sealed class TransactionalStates(KeyValueGrainStorage storage) : ITrans
         : ITransactionalStateStorage<TState>
         where TState : class, new()
     {
-        /// <summary>As last loaded or stored. A failed store leaves it as it is.</summary>
+        /// <summary>The record as last loaded or stored. A failed write leaves it unchanged.</summary>
         private GrainState<TransactionalStateRecord<TState>> _stored = new(new());
 
         public async Task<TransactionalStorageLoadResponse<TState>> Load()
