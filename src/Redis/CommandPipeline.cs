@@ -4,7 +4,9 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
 
-/// <summary>A place in the order of the replies of a connection. Its task completes when the reply is there.</summary>
+/// <summary>
+/// A placeholder in a connection's ordered queue of replies. Its task completes when the reply is ready.
+/// </summary>
 internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource, IReplyMemory
 {
     public RespReply Reply { get; set; } = RespReply.Nothing;
@@ -16,25 +18,25 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
     /// </summary>
     public CancellationToken Unwanted { get; init; }
 
-    /// <summary>The memory that was taken for the reply while its command ran.</summary>
+    /// <summary>The bytes reserved for the reply from the node's memory budget while the command ran.</summary>
     public long Reserved { get; set; }
 
-    /// <summary>The memory that was taken for its request.</summary>
+    /// <summary>The bytes that the request has taken from the node's memory budget.</summary>
     public long RequestBytes { get; set; }
 
-    /// <summary>All earlier replies have been sent.</summary>
+    /// <summary>Whether this reply is next in line: all earlier replies have been written.</summary>
     public bool IsDue { get; set; }
 
-    /// <summary>Completes when the reply is due. Set only for a reply that found no room before that.</summary>
+    /// <summary>Completes when this reply is next in line. Set only if it was refused memory before then.</summary>
     public TaskCompletionSource? BecameDue { get; set; }
 
     public bool TryReserve(long bytes) => pipeline.TryReserve(this, bytes);
 }
 
 /// <summary>
-/// The commands of one connection between their arrival and their replies. They take effect in order
-/// (<see cref="OrderedCommands"/>), or, if the connection has chosen so, wait only for earlier ones on the same keys.
-/// While any runs, the connection counts as one request of the node.
+/// Runs the commands of one connection, and queues their replies. Commands take effect in the order sent
+/// (<see cref="OrderedCommands"/>); after CLIENT ORDER KEY, they wait only for earlier ones on the same keys. While any
+/// command runs, the connection counts as one request toward the node's limit.
 /// </summary>
 /// <param name="activity">See <see cref="RedisHosting.Activity"/>.</param>
 internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bool> activity) : IPushes
@@ -42,7 +44,8 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, ReplySlot> _lastOfKey = [];
 
-    // The sender continues on the thread that has a reply: a change of thread costs more than writing one.
+    // The queue of replies. The sender continues on the producer's thread, because a thread switch costs more than
+    // writing a reply.
     private readonly Channel<ReplySlot?> _replies = Channel.CreateUnbounded<ReplySlot?>(
         new() { SingleReader = true, AllowSynchronousContinuations = true });
 
@@ -55,24 +58,31 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     private bool _isBusy;
     private bool _isSubscribed;
 
-    /// <summary>Used by the reader of the connection only.</summary>
+    /// <summary>
+    /// Whether requests have arrived since the last <see cref="EndBatch"/>. Used only by the connection's read loop.
+    /// </summary>
     private bool _isBatchOpen;
 
     private OrderedCommands Ordered => field ??= new(RunAloneAsync, End);
 
-    /// <summary>In order; null follows the replies to requests that arrived together.</summary>
+    /// <summary>
+    /// The replies in request order. A null marks the end of a batch of requests that arrived together.
+    /// </summary>
     public ChannelReader<ReplySlot?> Replies => _replies.Reader;
 
     /// <summary>Whether the next request may be read. Only the reader starts commands, so no lock is needed.</summary>
     public bool HasRoom => _running < _window && HasMemory;
 
     /// <summary>
-    /// Some clients send a whole pipeline before they read, so replies may pile up to the size of a batch's answer.
+    /// Whether the connection may buffer more. Some clients send a whole pipeline before they read, so replies may pile
+    /// up to MaxBatchAnswerBytes unless the node is short of memory.
     /// </summary>
     private bool HasMemory => Volatile.Read(ref _bytes) is var bytes && (bytes < EngineLimits.SentAtATime
         || (bytes < node.Limits.MaxBatchAnswerBytes && !node.Admission.IsScarce(isListing: false)));
 
-    /// <summary>Waits for room for many commands, so that they share commits and packets.</summary>
+    /// <summary>
+    /// Waits until half of the command window is free, so that the next commands share commits and packets.
+    /// </summary>
     public Task WaitForRoomAsync() => EndBatchAndWaitAsync(() => _running <= _window / 2 && HasMemory);
 
     public Task WaitForAllAsync() => _running == 0 ? Task.CompletedTask : EndBatchAndWaitAsync(() => _running == 0);
@@ -83,7 +93,9 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         lock (_gate) return _running == 0 ? _admitted : null;
     }
 
-    /// <summary>Takes what a command needs from the budgets of the node; <see cref="Start"/> must follow.</summary>
+    /// <summary>
+    /// Tries to charge a command to the node's memory and request budgets. On success, <see cref="Start"/> must follow.
+    /// </summary>
     public bool TryAdmit(long bytes)
     {
         lock (_gate)
@@ -100,15 +112,18 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         }
     }
 
-    /// <exception cref="CommandException">The node has no room, even after a while.</exception>
+    /// <exception cref="CommandException">The node is still at its memory or request limit after a wait.</exception>
     public async ValueTask AdmitAsync(long bytes)
     {
         EndBatch();
         if (!await node.Admission.WaitForRoomAsync(() => TryAdmit(bytes))) throw CommandException.Overloaded;
     }
 
-    /// <param name="bytes">What the request has taken from the memory of the node.</param>
-    /// <returns>For a command that runs alone: completes when it has ended.</returns>
+    /// <summary>Reserves an admitted command's place among the replies, and starts or queues it.</summary>
+    /// <param name="bytes">The bytes that the request has taken from the node's memory budget.</param>
+    /// <returns>
+    /// A task that completes with the command; already complete if the command was queued to run in order.
+    /// </returns>
     public Task Start(RedisCall call, long bytes)
     {
         var slot = new ReplySlot(this);
@@ -131,7 +146,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         return Task.CompletedTask;
     }
 
-    /// <summary>Answers a request that is refused or queued.</summary>
+    /// <summary>Queues an immediate reply, such as an error or the QUEUED of a command in MULTI.</summary>
     public void Answer(RespReply reply)
     {
         _isBatchOpen = true;
@@ -151,7 +166,10 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         return true;
     }
 
-    /// <summary>No more requests have arrived, or the reader must wait.</summary>
+    /// <summary>
+    /// Starts the queued commands, and has their replies flushed together. Called when the input is exhausted, or
+    /// before the read loop waits.
+    /// </summary>
     public void EndBatch()
     {
         if (!_isBatchOpen) return;
@@ -166,7 +184,10 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         _replies.Writer.Complete();
     }
 
-    /// <summary>Only the reply that is due may exceed the share of the connection: the others wait for it.</summary>
+    /// <summary>
+    /// Tries to reserve memory for a reply. Only the reply that is next in line may exceed the connection's limit,
+    /// since the others cannot be sent and freed before it.
+    /// </summary>
     public bool TryReserve(ReplySlot slot, long bytes)
     {
         lock (_gate)
@@ -183,8 +204,8 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         }
     }
 
-    /// <summary>Called when all earlier replies have been written.</summary>
-    /// <returns>Completes when this one is there.</returns>
+    /// <summary>Marks a reply as next in line, once all earlier replies have been written.</summary>
+    /// <returns>A task that completes when the reply is ready.</returns>
     public Task ReachAsync(ReplySlot slot)
     {
         if (slot.Task.IsCompleted) return slot.Task;
@@ -196,7 +217,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         return slot.Task;
     }
 
-    /// <summary>Called when a reply has been written, or dropped.</summary>
+    /// <summary>Releases the memory of a reply that has been written or dropped.</summary>
     public void Sent(ReplySlot slot)
     {
         node.Admission.Return(slot.Reply.Size);
@@ -212,7 +233,8 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     {
         var reply = await call.RunAsync();
         if (((ReplySlot)call.Slot!).BecameDue is not { } due || reply.ErrorKind != ErrorKind.TryAgain) return reply;
-        // Nothing was changed, and later commands on its keys still wait.
+        // The reply was refused memory, so run the command again when it is next in line. That is safe: it changed
+        // nothing, and later commands on its keys are still waiting.
         await due.Task;
         return await call.RunAsync();
     }
@@ -286,7 +308,9 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         }
     }
 
-    /// <summary>Wakes the waiters, unless more than half of the window runs: the reader would wait again.</summary>
+    /// <summary>
+    /// Wakes the tasks that wait for room, unless more than half of the command window is still in use.
+    /// </summary>
     private void WakeWaiters()
     {
         if (_running > _window / 2) return;

@@ -7,8 +7,8 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis;
 
 /// <summary>
-/// Sends the replies of a connection in the order of their requests, and together if those arrived together. A client
-/// that does not read is cut off as over HTTP.
+/// Writes a connection's replies in request order, and flushes those of one batch together. A client that stops reading
+/// is disconnected after the same timeout as over HTTP.
 /// </summary>
 /// <param name="broken">Is called when nothing more can be sent.</param>
 internal sealed class ReplySender(ConnectionContext connection, CommandPipeline pipeline, RedisNode node, Action broken)
@@ -68,7 +68,7 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The client is gone. However TLS or the socket says so, the replies must still give their memory back.
+            // The client is gone. Whatever TLS or the socket throws, keep draining the replies to release their memory.
         }
         _isBroken = true;
         connection.Abort();

@@ -7,7 +7,9 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
 
-/// <summary>Reads the requests of one client, and starts those that it may make.</summary>
+/// <summary>
+/// The read loop of one Redis connection: parses requests, checks permissions and limits, and starts the commands.
+/// </summary>
 internal sealed class RespConnection : IDisposable
 {
     private readonly ConnectionContext _connection;
@@ -19,10 +21,12 @@ internal sealed class RespConnection : IDisposable
     /// <summary>Ends the reading. Commands that have started are still answered.</summary>
     private readonly CancellationTokenSource _end;
 
-    /// <summary>What the unfinished request has taken from the memory of the node.</summary>
+    /// <summary>The bytes that the partly received request has taken from the node's memory budget.</summary>
     private long _taken;
 
-    /// <summary>Since when the next part of an unfinished request is due, and how much of it has arrived.</summary>
+    /// <summary>
+    /// The progress of a partly received request: when its current timeout began, and the bytes received since.
+    /// </summary>
     private (long Since, long Bytes)? _part;
 
     public RespConnection(ConnectionContext connection, RedisNode node)
@@ -73,7 +77,7 @@ internal sealed class RespConnection : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The client has left just now.
+            // The connection has already ended.
         }
     }
 
@@ -103,7 +107,9 @@ internal sealed class RespConnection : IDisposable
         }
     }
 
-    /// <summary>A client that stops in the middle of a request holds memory: each part has a deadline.</summary>
+    /// <summary>
+    /// Reads more of a partly received request. Each part has a deadline, because a stalled client would hold memory.
+    /// </summary>
     private async ValueTask<System.IO.Pipelines.ReadResult> ReadRestAsync(PipeReader input)
     {
         if (_part is not { Bytes: < EngineLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
@@ -125,7 +131,7 @@ internal sealed class RespConnection : IDisposable
     /// <summary>Accounts for the unfinished request, or drops it if the node has no memory for it.</summary>
     private void Reserve(long bytes)
     {
-        // Never before its name is known: a MULTI or an EXEC must be seen.
+        // Never drop a request that is still this small: it may be a MULTI or an EXEC, which must not go unnoticed.
         if (bytes > _taken && bytes <= RedisLimits.NameBytes) _node.Admission.Take(bytes - _taken);
         else if (bytes > _taken && !_node.Admission.TryTake(bytes - _taken))
         {
@@ -167,14 +173,14 @@ internal sealed class RespConnection : IDisposable
             _session.Transaction.Refused(call);
             _session.NoteOutcome(call, e.Reply);
             _pipeline.Answer(e.Reply);
-            // The commands that the client has sent behind it would reach the wrong database.
+            // Close after a refused SELECT, or the commands already sent after it would run in the wrong database.
             if (call?.Command.Name == "select" && e.Kind == ErrorKind.TryAgain) Close();
         }
     }
 
     /// <summary>
-    /// A page on any site can make a browser send a POST to this port, and the lines of its body would be commands.
-    /// With a method such as SET, so would the first line.
+    /// Whether a request looks like HTTP, which closes the connection. Any web page can make a browser send a POST to
+    /// this port, and its body would run as commands. With a method such as SET, so would its first line.
     /// </summary>
     private static bool IsHttp(RespRequest request) => request.Arguments is [var name, ..]
         && (Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8)

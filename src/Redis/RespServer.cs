@@ -8,10 +8,15 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis;
 
-/// <summary>The store over the protocol of Redis. The contract for clients is docs/redis.md.</summary>
+/// <summary>
+/// Serves the store over the Redis protocol (RESP). docs/redis.md describes what clients can rely on.
+/// </summary>
 public static class RespServer
 {
-    /// <summary>The host registers <see cref="StoreEngine"/> and <see cref="IClusterView"/>.</summary>
+    /// <summary>
+    /// Adds the services of the Redis port. The host must register <see cref="StoreEngine"/> and
+    /// <see cref="IClusterView"/>.
+    /// </summary>
     public static IServiceCollection AddRedis(
         this IServiceCollection services, RedisHosting hosting, IPeerMessages peers, RefusedCommands refused) =>
         services.AddSingleton(hosting).AddSingleton(refused).AddSingleton(new PeerPorts(peers))
@@ -19,7 +24,9 @@ public static class RespServer
             .AddHostedService(provider => provider.GetRequiredService<RedisClients>())
             .AddHostedService(provider => provider.GetRequiredService<Sentinel>());
 
-    /// <summary>Makes a listener speak RESP instead of HTTP. TLS and the limit of connections come before it.</summary>
+    /// <summary>
+    /// Makes a listener speak RESP instead of HTTP. Add TLS and the connection limit before calling this.
+    /// </summary>
     public static void UseRedis(this ListenOptions listen) => listen.Run(async connection =>
     {
         if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) KeepAlive(socket);
@@ -27,7 +34,10 @@ public static class RespServer
         await client.RunAsync();
     });
 
-    /// <summary>RESP has no heartbeat: a subscriber that has vanished would hold its watches forever.</summary>
+    /// <summary>
+    /// Turns on TCP keep-alive. RESP has no heartbeat, so a vanished subscriber would otherwise hold its watches
+    /// forever.
+    /// </summary>
     private static void KeepAlive(Socket socket)
     {
         try
@@ -37,7 +47,7 @@ public static class RespServer
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It is closed already, which the first read will find.
+            // The socket is already closed, which the first read will notice.
         }
     }
 }

@@ -5,7 +5,9 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>All commands, and what to use instead of the others. docs/redis.md lists them.</summary>
+/// <summary>
+/// The supported commands, and the alternatives that errors suggest for unsupported ones. See docs/redis.md.
+/// </summary>
 internal static class CommandTable
 {
     private const int LongestName = 32;
@@ -49,7 +51,7 @@ internal static class CommandTable
     }.SelectMany(row => row.Names.Split(' '), (row, name) => (name, row.Instead))
         .ToFrozenDictionary(row => row.name, row => row.Instead, StringComparer.OrdinalIgnoreCase);
 
-    /// <exception cref="CommandException">There is no such command, or not with so many arguments.</exception>
+    /// <exception cref="CommandException">The command is unknown, or has the wrong number of arguments.</exception>
     public static RedisCommand Find(byte[][] arguments) => Named(arguments[0]) switch
     {
         null => throw Refusal(arguments[0]) ?? Unknown(arguments),
@@ -63,7 +65,9 @@ internal static class CommandTable
             && ByName.TryGetValue(name[..length], out var command) ? command : null;
     }
 
-    /// <returns>Null unless it is a command of Redis for which there is an alternative.</returns>
+    /// <returns>
+    /// The error for a known but unsupported Redis command, with an alternative; null for any other name.
+    /// </returns>
     public static CommandException? Refusal(byte[] text) =>
         RedisCall.Quote(text) is var name && Alternatives.TryGetValue(name, out var instead)
             ? CommandException.NotSupported(name.ToUpperInvariant(), instead)
@@ -76,7 +80,8 @@ internal static class CommandTable
     private static CommandException Unknown(byte[][] arguments)
     {
         var name = RedisCall.Quote(arguments[0]);
-        // Anything else may be a secret that was typed in the wrong place.
+        // Only a plausible command name goes into logs and metrics. Other text may be a secret typed in the wrong
+        // place.
         var counted = name.Length <= CountedName && name.All(c => char.IsAsciiLetter(c) || c is '.' or '_')
             ? name.ToUpperInvariant()
             : RefusedCommands.Others;

@@ -9,20 +9,20 @@ internal enum KeyPlaces
     None,
     All,
 
-    /// <summary>Keys and values in turn.</summary>
+    /// <summary>Keys alternate with values, as in MSET.</summary>
     Pairs,
 
-    /// <summary>A source and a destination.</summary>
+    /// <summary>The first two arguments are keys, as in RENAME.</summary>
     Two,
 
     /// <summary>The positions of the keys depend on the arguments: see <see cref="RedisCommand.FindKeys"/>.</summary>
     Movable,
 }
 
-/// <summary>A row of the table of commands.</summary>
-/// <param name="Name">In lower case, as in errors.</param>
-/// <param name="Arity">The number of arguments with the name; negative: at least as many.</param>
-/// <param name="Role">What the client needs, for each of the keys.</param>
+/// <summary>The definition of a Redis command: its syntax, permissions and handler.</summary>
+/// <param name="Name">The name in lowercase, as errors show it.</param>
+/// <param name="Arity">The number of arguments, including the name; -n means at least n.</param>
+/// <param name="Role">The role that the client needs for each of the keys.</param>
 internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces Keys)
 {
     public const string SyntaxError = "ERR syntax error";
@@ -37,38 +37,48 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     public Func<List<RespReply>, RespReply>? Combine { get; private init; }
 
     /// <summary>
-    /// The handler of a command that needs the drafts of all its keys together, or none. Like the handler of a step, it
-    /// may run several times.
+    /// The handler of a command that works on uncommitted copies (drafts) of all its keys together, or has no keys. It
+    /// may run several times before the commit.
     /// </summary>
     public Func<RedisCall, KeyDraft[], RespReply>? OnDrafts { get; init; }
 
     /// <summary>
-    /// The handler of a command that does not work on drafts: it concerns the connection, the nodes or all keys.
+    /// The handler that runs the command outside any transaction, for commands about the connection, the nodes or all
+    /// keys.
     /// </summary>
     public Func<RedisCall, ValueTask<RespReply>>? Run { get; init; }
 
-    /// <summary>Which of the arguments are keys.</summary>
+    /// <summary>Finds the indexes of the key arguments, if they depend on other arguments such as numkeys.</summary>
     public Func<RedisCall, IEnumerable<int>>? FindKeys { get; private init; }
 
     /// <summary>Whether the command can be part of a transaction or a script.</summary>
     public bool WorksOnDrafts => Step is not null || OnDrafts is not null;
 
-    /// <summary>No script may call it.</summary>
+    /// <summary>Whether scripts are forbidden to call the command.</summary>
     public bool NoScript { get; init; }
 
-    /// <summary>It changes its keys if its caller may, although it needs only the role to read them.</summary>
+    /// <summary>
+    /// Whether the command needs only the read role, but can write if its caller is allowed to, like EVAL.
+    /// </summary>
     public bool MayWrite { get; init; }
 
-    /// <summary>Earlier commands of its connection end before it, later ones wait.</summary>
+    /// <summary>
+    /// Whether the command is a barrier on its connection: earlier commands finish first, and later ones wait.
+    /// </summary>
     public bool RunsAlone { get; init; }
 
-    /// <summary>It is allowed while a client has subscriptions in RESP2.</summary>
+    /// <summary>Whether the command is allowed on a RESP2 connection that has subscriptions.</summary>
     public bool IsForSubscribers { get; init; }
 
-    /// <summary>It writes no value, so it may name a legacy key.</summary>
+    /// <summary>
+    /// Whether the command only deletes. It may then name a legacy key below the reserved "_/", which cannot be
+    /// written.
+    /// </summary>
     public bool OnlyDeletes { get; init; }
 
-    /// <summary>It may leave its keys unused, so a name that cannot be a key is left out instead of refused.</summary>
+    /// <summary>
+    /// Whether the command may leave its keys unused, like EVAL. Invalid key names are then skipped instead of refused.
+    /// </summary>
     public bool OnlyDeclaresKeys { get; init; }
 
     /// <summary>A command that reads its first argument, a key.</summary>
@@ -103,7 +113,10 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
         Func<RedisCall, KeyDraft[], RespReply> handler) =>
         View(name, arity, keys, handler) with { Role = Role.Write };
 
-    /// <summary>A command on several keys that can also take them one by one, if they are too many.</summary>
+    /// <summary>
+    /// Defines a command such as MSET that treats each key independently, and can be split if it is too large for one
+    /// transaction.
+    /// </summary>
     public static RedisCommand Each(
         string name, int arity, Role role, Func<RedisCall, int, KeyStep> step,
         Func<List<RespReply>, RespReply> combine) =>
@@ -118,7 +131,7 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
 
     public bool Takes(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 
-    /// <returns>The arguments that are keys.</returns>
+    /// <returns>The indexes of the arguments that are keys.</returns>
     public IEnumerable<int> KeysIn(RedisCall call) => Keys switch
     {
         KeyPlaces.First => [1],

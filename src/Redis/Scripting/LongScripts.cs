@@ -5,14 +5,14 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Scripting;
 
 /// <summary>
-/// Lets scripts with the full limits run one at a time, each followed by a pause as long as it took. So together they
-/// take at most half a processor from the replica, and the memory of one.
+/// Runs expensive scripts one at a time, each followed by a pause as long as it took. Together they thus use at most
+/// half a processor, and the memory of one script.
 /// </summary>
 internal sealed class LongScripts(TimeProvider time)
 {
     private readonly Channel<bool> _turn = Channel.CreateBounded<bool>(1);
 
-    /// <returns>Null if its turn did not come in time.</returns>
+    /// <returns>The reply; null if the script timed out waiting for its turn.</returns>
     public async Task<RespReply?> RunAsync(Func<ValueTask<RespReply>> run)
     {
         using var late = new CancellationTokenSource(EngineLimits.EditTimeout, time);

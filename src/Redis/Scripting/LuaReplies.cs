@@ -7,10 +7,14 @@ namespace OrleansKv.Redis.Scripting;
 /// <summary>Converts between replies and the values of Lua, as Redis does.</summary>
 internal sealed class LuaReplies(ScriptBudget budget)
 {
-    /// <summary>Whatever writes a reply descends into it, and a table may contain itself.</summary>
+    /// <summary>
+    /// The deepest nesting of a reply. Replies are written recursively, and a Lua table may contain itself.
+    /// </summary>
     private const int Deepest = 100;
 
-    /// <summary>The script's choice by redis.setresp, not the protocol of its connection.</summary>
+    /// <summary>
+    /// Whether the script has chosen RESP3 with redis.setresp. This is independent of the connection's protocol.
+    /// </summary>
     public bool IsResp3 { get; set; }
 
     public static LuaTable Field(string name, LuaValue value) => new(0, 1) { [name] = value };

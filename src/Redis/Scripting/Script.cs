@@ -6,7 +6,7 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Scripting;
 
 /// <summary>A compiled script. It is immutable, so all connections share it.</summary>
-/// <param name="Bytes">The most memory that it holds.</param>
+/// <param name="Bytes">An upper bound for the memory of the compiled code.</param>
 internal sealed record Script(string Digest, LuaClosure Code, long Bytes, bool IsReadOnly)
 {
     public static string DigestOf(byte[] source) =>
@@ -14,7 +14,7 @@ internal sealed record Script(string Digest, LuaClosure Code, long Bytes, bool I
         Convert.ToHexStringLower(SHA1.HashData(source));
 #pragma warning restore CA5350
 
-    /// <exception cref="CommandException">It is too long, or no Lua.</exception>
+    /// <exception cref="CommandException">The script is too long, or is not valid Lua.</exception>
     public static Script Compile(byte[] source, string digest)
     {
         if (source.Length > RedisLimits.ScriptBytes)

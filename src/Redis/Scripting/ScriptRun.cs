@@ -5,7 +5,7 @@ using static OrleansKv.Redis.Lua.LuaValue;
 
 namespace OrleansKv.Redis.Scripting;
 
-/// <summary>What a script can reach besides its own values.</summary>
+/// <summary>The server's services to a script: Redis commands and random numbers.</summary>
 internal interface IScriptHost
 {
     /// <returns>The reply, which may be an error that the script can handle.</returns>
@@ -60,8 +60,8 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
 
     private readonly LuaReplies _replies = new(budget);
 
-    /// <returns>Its reply, or its error. What it changed before an error counts, as in Redis.</returns>
-    /// <exception cref="CommandException">It was stopped: what it changed must be undone.</exception>
+    /// <returns>The script's reply or error. As in Redis, changes made before an error are kept.</returns>
+    /// <exception cref="CommandException">The script was aborted, and the caller must undo its changes.</exception>
     public RespReply Run(Script script, IEnumerable<byte[]> keys, IEnumerable<byte[]> arguments)
     {
         var (globals, redis) = (LuaBasics.NewGlobals(host.NewRandom), Library.Borrow());
@@ -102,7 +102,9 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
         return LuaReplies.Field("err", $"{(words.Length > 1 ? words[0] : "ERR")} {words[^1].Trim('\r', '\n')}");
     }
 
-    /// <summary>Every node is a primary, so every change is replicated, whatever the script asks for.</summary>
+    /// <summary>
+    /// Implements redis.set_repl, which only validates its argument: every change is replicated regardless.
+    /// </summary>
     private static void CheckReplication(LuaCall call)
     {
         if (call.Count != 1) throw Failure("redis.set_repl() requires one argument.");
@@ -110,7 +112,10 @@ internal sealed class ScriptRun(IScriptHost host, ScriptBudget budget)
             throw Failure("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     }
 
-    /// <summary>Unlike tostring, it keeps every digit of a number, and drops the sign of zero.</summary>
+    /// <summary>
+    /// Converts a Lua value to a command argument. Unlike tostring, it keeps every digit of a number, and drops the
+    /// sign of zero.
+    /// </summary>
     private static string? ArgumentOf(LuaValue value) => value.IsNumber && double.IsFinite(value.Number)
         ? Scores.Format(value.Number + 0.0)
         : value.AsText();

@@ -5,7 +5,7 @@ namespace OrleansKv.Redis.Wire;
 /// <summary>What an error means for the command, and so whether it may be sent again.</summary>
 internal enum ErrorKind : byte
 {
-    /// <summary>The reply is no error, or the command is wrong as it is. Nothing was changed.</summary>
+    /// <summary>A definite answer: success, or an error in the command itself that a retry would not fix.</summary>
     Final,
 
     /// <summary>Nothing was changed, and the same command may succeed soon.</summary>
@@ -21,13 +21,18 @@ internal enum ErrorKind : byte
     Full,
 }
 
-/// <summary>Ends a command with an error reply. It is the one place that prints the results of the engine.</summary>
+/// <summary>
+/// Ends a command with an error reply. All refusals and failures of the engine become Redis errors here.
+/// </summary>
 /// <param name="message">The reply, beginning with its code.</param>
 internal sealed class CommandException(string message, ErrorKind kind = ErrorKind.Final) : Exception(message)
 {
     public ErrorKind Kind => kind;
 
-    /// <summary>The name under which it is counted, if Redis would have carried the command out.</summary>
+    /// <summary>
+    /// The name under which this refusal is logged and counted, if real Redis would have run the command; otherwise
+    /// null.
+    /// </summary>
     public string? Refused { get; init; }
 
     public RespReply Reply => RespReply.Error(Message, kind, Refused);
@@ -50,7 +55,9 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
     public static CommandException MayHaveChanged(string reason) =>
         Unknown($"The change may or may not have taken effect: read the key to find out. {reason}");
 
-    /// <param name="what">Never a text of the client that has not been recognized: it names a metric.</param>
+    /// <param name="what">
+    /// The unsupported feature. It becomes a metric label, so never pass unchecked text from a client.
+    /// </param>
     public static CommandException NotSupported(string what, string instead) =>
         new($"ERR {what} is not supported by OrleansKv: {instead}") { Refused = what };
 
@@ -61,7 +68,9 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         BeyondLimits(
             "a value", $"string exceeds maximum allowed size ({most} bytes): split the value among several keys");
 
-    /// <param name="what">As for <see cref="NotSupported"/>.</param>
+    /// <param name="what">
+    /// What exceeded a limit. It becomes a metric label, so never pass unchecked text from a client.
+    /// </param>
     public static CommandException BeyondLimits(string what, string message) =>
         new($"ERR {message}") { Refused = $"{what} beyond its limits" };
 

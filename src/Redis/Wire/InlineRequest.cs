@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace OrleansKv.Redis.Wire;
 
-/// <summary>A request as a plain line: words, "text with \n and \x41 escapes", and 'text without'.</summary>
+/// <summary>
+/// Splits an inline command into arguments: plain words, "double-quoted text" with escapes such as \n and \x41, and
+/// 'single-quoted text'.
+/// </summary>
 internal static class InlineRequest
 {
     /// <exception cref="RespException">A quote is not closed, or no space follows it.</exception>

@@ -11,24 +11,28 @@ namespace OrleansKv.Redis.Wire;
 internal readonly record struct RespRequest(
     byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false);
 
-/// <summary>What follows in the stream cannot be understood: the connection must be closed.</summary>
+/// <summary>A protocol error. The rest of the stream cannot be parsed, so the connection must be closed.</summary>
 internal sealed class RespException(string problem) : Exception($"ERR Protocol error: {problem}");
 
 /// <summary>
 /// Reads requests, as arrays of bulk strings or as plain lines, from bytes that arrive in any pieces. An argument is
 /// copied once, when all of it has arrived: a length that is only claimed costs no memory.
 /// </summary>
-/// <param name="longestArgument">Bytes; a request with a longer one is skipped and refused.</param>
+/// <param name="longestArgument">
+/// The most bytes in one argument. A request with a longer one is skipped and refused.
+/// </param>
 /// <param name="longestRequest">Bytes of all arguments together; a longer request is skipped and refused.</param>
 internal sealed class RespParser(int longestArgument, int longestRequest)
 {
-    /// <summary>The bounds of Redis. Beyond them it closes the connection, and so does this parser.</summary>
+    /// <summary>
+    /// This limit and the next three are those of Redis. As there, exceeding one closes the connection.
+    /// </summary>
     private const int LongestLine = 64 * 1024;
     private const int LongestBulk = 512 * 1024 * 1024;
     private const int AnonymousArguments = 10;
     private const int AnonymousBulk = 16 * 1024;
 
-    /// <summary>What an argument takes in memory besides its bytes.</summary>
+    /// <summary>The estimated bytes of memory overhead for each argument.</summary>
     private const int Overhead = 32;
 
     private const int NoBulk = -1;
@@ -39,7 +43,7 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
     private int _bulk = NoBulk;
     private long _size;
 
-    /// <summary>The client has yet to authenticate, and needs only short requests for that.</summary>
+    /// <summary>Whether the client has yet to authenticate. Only short requests are accepted until then.</summary>
     public bool IsAnonymous { get; set; }
 
     /// <summary>Whether a part of a request has been consumed.</summary>
@@ -139,7 +143,7 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
             _arguments.Add(argument);
             _size += _bulk + Overhead;
         }
-        // With a wrong length, a truncated value would be stored.
+        // Check the terminator: otherwise a wrong length would store a truncated value.
         if (!reader.IsNext("\r\n"u8, advancePast: true)) throw new RespException("invalid CRLF in request");
         _bulk = NoBulk;
         return true;

@@ -28,7 +28,9 @@ internal enum RespType : byte
 /// <summary>A reply, independent of the version of the protocol.</summary>
 internal sealed class RespReply
 {
-    /// <summary>The bytes of this object; its frame has fewer.</summary>
+    /// <summary>
+    /// The estimated memory of a reply object without its contents. It also exceeds the RESP framing.
+    /// </summary>
     private const int Overhead = 64;
 
     public static readonly RespReply Ok = Status("OK");
@@ -64,7 +66,9 @@ internal sealed class RespReply
 
     public static RespReply Status(string text) => new(RespType.Status, Encoding.UTF8.GetBytes(text));
 
-    /// <param name="text">Begins with the code, such as ERR. It may quote a client, so line ends are replaced.</param>
+    /// <param name="text">
+    /// The message, starting with a code such as ERR. Line breaks are replaced, since it may quote a client.
+    /// </param>
     public static RespReply Error(string text, ErrorKind kind = ErrorKind.Final, string? refused = null) =>
         new(RespType.Error, OneLine(Encoding.UTF8.GetBytes(text))) { ErrorKind = kind, Refused = refused };
 
@@ -82,7 +86,10 @@ internal sealed class RespReply
 
     public static RespReply Bulk(Value? value) => value is null ? Null : Bulk(value.Bytes);
 
-    /// <summary>A field or an element, as <see cref="CollectionJson"/> spells it.</summary>
+    /// <summary>
+    /// A bulk reply with the original bytes of a field or element, decoded from the text form of
+    /// <see cref="CollectionJson"/>.
+    /// </summary>
     public static RespReply Spelled(string? text) => text is null ? Null : Bulk(CollectionJson.BytesOf(text));
 
     public static RespReply Verbatim(string text) => new(RespType.Verbatim, Encoding.UTF8.GetBytes(text));

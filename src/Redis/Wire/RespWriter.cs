@@ -3,10 +3,12 @@ using System.Buffers.Text;
 
 namespace OrleansKv.Redis.Wire;
 
-/// <summary>Encodes replies as RESP2 or RESP3. A reply is its head, its bytes and their end, and its items.</summary>
+/// <summary>
+/// Encodes replies as RESP2 or RESP3: a header, then either the payload and its CRLF, or the nested items.
+/// </summary>
 internal static class RespWriter
 {
-    /// <summary>A type, a 64-bit number and a line end.</summary>
+    /// <summary>The most bytes in a header: the type character, a 64-bit number and CRLF.</summary>
     private const int LongestHead = 23;
 
     public static void Write(IBufferWriter<byte> to, RespReply reply, bool isResp3)

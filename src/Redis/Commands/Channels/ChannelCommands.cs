@@ -44,7 +44,10 @@ internal static class ChannelCommands
             : Topic.Of(call[1], kind);
     }
 
-    /// <returns>The subscribers of this node: the others cannot be asked in the middle of a transaction.</returns>
+    /// <summary>Defers a PUBLISH in a transaction or script until the commit.</summary>
+    /// <returns>
+    /// The number of subscribers at this node only; other nodes cannot be asked in the middle of a transaction.
+    /// </returns>
     private static RespReply PublishAfterCommit(RedisCall call, Topic channel)
     {
         call.Scope!.Publications.Add((channel, call[2]));

@@ -14,7 +14,7 @@ internal sealed class ChannelHub
     private const string ShardPublish = "spublish";
     private const string Topics = "topics";
 
-    /// <summary>What a subscription takes in memory besides its name.</summary>
+    /// <summary>The estimated bytes of a subscription, excluding its name.</summary>
     private const int Overhead = 256;
 
     private readonly PeerPorts _peers;
@@ -24,7 +24,7 @@ internal sealed class ChannelHub
     private readonly HashSet<Subscription> _patterns = [];
     private long _bytes;
 
-    /// <summary>Each delivery follows the one before it.</summary>
+    /// <summary>The latest delivery. Each new one waits for it, which keeps messages in order.</summary>
     private Task _delivered = Task.CompletedTask;
 
     public ChannelHub(PeerPorts peers, StoreEngine engine)
@@ -39,7 +39,10 @@ internal sealed class ChannelHub
 
     public bool HasSubscribers => Volatile.Read(ref _bytes) > 0;
 
-    /// <summary>To a token, a channel is like an ordinary key of its name.</summary>
+    /// <summary>
+    /// Whether the caller may use channels with this prefix. A channel is authorized like a key of the same name in
+    /// database 0.
+    /// </summary>
     public static bool Allows(Caller caller, Role role, string prefix) =>
         Databases.In(caller, 0).Lacks(role, prefix) is null;
 
@@ -73,8 +76,8 @@ internal sealed class ChannelHub
         }
     }
 
-    /// <summary>Messages keep the order of the calls.</summary>
-    /// <returns>The subscriptions at all nodes that it was handed to.</returns>
+    /// <summary>Publishes a message at all reachable nodes. Messages are delivered in the order of the calls.</summary>
+    /// <returns>The number of subscriptions that received it.</returns>
     public async Task<long> PublishAsync(Topic channel, byte[] message)
     {
         var others = _peers.AskAsync(
@@ -83,7 +86,9 @@ internal sealed class ChannelHub
     }
 
     /// <summary>Delivers a message to the subscribers of this node only.</summary>
-    /// <param name="isForEveryone">Whatever the prefixes of their tokens.</param>
+    /// <param name="isForEveryone">
+    /// Whether to deliver even to subscribers whose tokens do not cover the channel.
+    /// </param>
     public Task<int> DeliverAsync(Topic channel, byte[] message, bool isForEveryone = false)
     {
         if (!HasSubscribers) return Task.FromResult(0);
@@ -116,9 +121,10 @@ internal sealed class ChannelHub
         }
     }
 
+    /// <summary>Collects the answer to a PUBSUB subcommand from all reachable nodes.</summary>
     /// <param name="kind">A subcommand of PUBSUB.</param>
     /// <param name="filter">A pattern for CHANNELS, the channels for NUMSUB.</param>
-    /// <returns>The subscribers at all nodes, by the name of the topic.</returns>
+    /// <returns>The number of subscribers, by channel or pattern.</returns>
     public async Task<Dictionary<string, long>> TopicsAsync(string kind, string[] filter)
     {
         var own = OwnTopics(kind, filter);
@@ -142,7 +148,9 @@ internal sealed class ChannelHub
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-    /// <returns>Names and counts in turn, as many as fit into a message.</returns>
+    /// <returns>
+    /// This node's matching topics as alternating names and subscriber counts, cut off to fit one peer message.
+    /// </returns>
     private string[] OwnTopics(string kind, string[] filter)
     {
         (Topic Topic, int Count)[] all;

@@ -5,8 +5,8 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The keyspace notifications of one subscription: a watch. When it may have missed something, the connection is
-/// closed: that is the only sign of a loss that Redis clients know.
+/// Produces keyspace notifications for one subscription from a watch on the store. If events may have been missed, it
+/// closes the connection, which is the only sign of a loss that Redis clients understand.
 /// </summary>
 internal sealed partial class KeyspaceWatch(Subscription subscription, int database, string prefix)
 {
@@ -16,20 +16,24 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
     private readonly string _ofEvent = OfEvent(database);
     private readonly GlobPattern? _pattern = subscription.Topic.NewPattern();
 
-    /// <summary>False for a topic such as __keyevent@0__:expired, which watches all keys but wants no write.</summary>
+    /// <summary>
+    /// Whether the subscription can match "set" events. False for a channel such as __keyevent@0__:expired.
+    /// </summary>
     private bool ReportsPuts => subscription.Topic.Prefix.StartsWith(_ofKey, StringComparison.Ordinal)
         || _pattern?.MayMatchAfter(_ofKey) == true || Matches(_ofEvent + "set");
 
     public static bool IsNotification(string channel) => Channel().IsMatch(channel);
 
-    /// <returns>Null if no notification is sent to its topic.</returns>
-    /// <exception cref="CommandException">It waits for an event that is never reported.</exception>
+    /// <returns>
+    /// A watch for the subscription; null if its channel or pattern matches no keyspace notification.
+    /// </returns>
+    /// <exception cref="CommandException">The subscription names a kind of event that is not supported.</exception>
     public static KeyspaceWatch? For(Subscription subscription)
     {
         var pattern = subscription.Topic.NewPattern();
         var literal = subscription.Topic.Prefix;
         var named = Channel().Match(literal);
-        // A pattern that leaves the database open gets the selected one: each watch counts against a limit.
+        // If the pattern names no database, watch only the selected one: each watch counts against a limit.
         var database = named.Success ? int.Parse(named.Groups[1].Value, null) : subscription.Session.Database;
         if (database >= Databases.Count) return null;
         if (literal.StartsWith(OfKey(database), StringComparison.Ordinal))
@@ -42,8 +46,8 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
             : null;
     }
 
-    /// <summary>Completes when every later change will be delivered.</summary>
-    /// <param name="started">Gets the task that delivers, which ends with the subscription.</param>
+    /// <summary>Opens the watch. Once this completes, later changes are reported.</summary>
+    /// <param name="started">Receives the delivery task, which runs until the subscription ends.</param>
     public async Task StartAsync(RedisCall call, Action<Task> started)
     {
         var (engine, caller) = (call.Node.Engine, Databases.In(call.Caller, database));

@@ -14,7 +14,7 @@ internal enum TopicKind
 }
 
 /// <summary>A channel or a pattern.</summary>
-/// <param name="Name">With a character for each byte.</param>
+/// <param name="Name">The name's bytes as Latin-1 text, one character per byte.</param>
 internal readonly record struct Topic(string Name, TopicKind Kind)
 {
     public bool IsPattern => Kind == TopicKind.Pattern;
@@ -23,7 +23,9 @@ internal readonly record struct Topic(string Name, TopicKind Kind)
 
     public byte[] Bytes => Encoding.Latin1.GetBytes(Name);
 
-    /// <summary>The text that its channels begin with, to which the prefixes of a token apply.</summary>
+    /// <summary>
+    /// The channel's name, or the literal prefix of the pattern. Access tokens are checked against it.
+    /// </summary>
     public string Prefix => NewPattern()?.Prefix ?? Encoding.UTF8.GetString(Bytes);
 
     public static Topic Of(byte[] name, TopicKind kind) => new(Encoding.Latin1.GetString(name), kind);
@@ -35,7 +37,9 @@ internal readonly record struct Topic(string Name, TopicKind Kind)
         : RespReply.Of(RespType.Push, Bulk(IsShard ? "smessage" : "message"), Bulk(channel), Bulk(message));
 }
 
-/// <summary>What one connection receives for one topic: published messages, and perhaps notifications.</summary>
+/// <summary>
+/// One connection's subscription to a channel or pattern, including any keyspace notifications that match.
+/// </summary>
 internal sealed class Subscription : IAsyncDisposable
 {
     private readonly ChannelHub _hub;
@@ -52,7 +56,9 @@ internal sealed class Subscription : IAsyncDisposable
 
     public Topic Topic { get; }
 
-    /// <summary>For the hub, under its lock.</summary>
+    /// <summary>
+    /// The matcher of a pattern subscription; null for a channel. Not thread-safe: the hub uses it under its lock.
+    /// </summary>
     public GlobPattern? Pattern { get; }
 
     public CancellationToken Ended { get; }

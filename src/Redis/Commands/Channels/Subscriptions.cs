@@ -63,7 +63,9 @@ internal sealed class Subscriptions
     private static RespReply Confirmation(RedisCall call, RespReply name, int count) =>
         Of(RespType.Push, Bulk(call.Command.Name), name, count);
 
-    /// <summary>Confirmations count sharded channels apart from the others.</summary>
+    /// <summary>
+    /// The subscription count to report in a confirmation. Sharded channels are counted separately from the rest.
+    /// </summary>
     private int CountWith(TopicKind kind) => kind == TopicKind.Shard ? _shards : Count - _shards;
 
     private ValueTask EndAsync(Topic topic)

@@ -38,7 +38,7 @@ internal static class AggregateCommands
     private static ScoredMember[] Read(KeyDraft key) =>
         key.Kind == ValueKind.Set ? [.. key.Members.Select(name => new ScoredMember(name, 1))] : key.Scored.InOrder;
 
-    /// <param name="first">The argument that is the first of the keys.</param>
+    /// <param name="first">The index of the argument that holds the first source key.</param>
     private static ScoredMember[] Combine(RedisCall call, Kind kind, KeyDraft[] keys, int first, out bool withScores)
     {
         var (sources, weights, aggregate) = (Array.ConvertAll(keys, Read), (double[]?)null, "SUM");

@@ -43,7 +43,9 @@ internal static class HashCommands
         return fields;
     }
 
-    /// <summary>In one pass: removing a single field moves all that follow it.</summary>
+    /// <summary>
+    /// Removes fields by rebuilding the hash in one pass, since each single removal would shift all later fields.
+    /// </summary>
     private static int Remove(OrderedDictionary<string, string> hash, IEnumerable<byte[]> fields)
     {
         var removed = fields.Select(Spell).Where(hash.ContainsKey).ToHashSet();

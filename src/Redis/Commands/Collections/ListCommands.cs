@@ -29,7 +29,10 @@ internal static class ListCommands
         View("lrange", 4, Range),
     ];
 
-    /// <summary>Both ends belong to a range, and negative ones count from the tail.</summary>
+    /// <summary>
+    /// Converts a Redis index range to an offset and a count. Both ends are inclusive, and negative indexes count from
+    /// the tail.
+    /// </summary>
     public static (int First, int Count) RangeIn(int length, long start, long end)
     {
         var first = Math.Max(start < 0 ? length + start : start, 0);
@@ -37,7 +40,10 @@ internal static class ListCommands
         return first > last ? (0, 0) : ((int)first, (int)(last - first + 1));
     }
 
-    /// <summary>What follows the keys of LMPOP and ZMPOP: one of two words, and a count.</summary>
+    /// <summary>
+    /// Parses the arguments after the keys of LMPOP or ZMPOP: the side (LEFT or RIGHT, MIN or MAX), and an optional
+    /// COUNT.
+    /// </summary>
     public static (bool IsFirst, long Count) PopOptions(RedisCall call, KeyDraft[] keys, string first, string second)
     {
         var at = 2 + keys.Length;

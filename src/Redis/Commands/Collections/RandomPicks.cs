@@ -2,10 +2,10 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>What SRANDMEMBER, HRANDFIELD, ZRANDMEMBER and SPOP have in common.</summary>
+/// <summary>Picks random members for SRANDMEMBER, HRANDFIELD, ZRANDMEMBER and SPOP.</summary>
 internal static class RandomPicks
 {
-    /// <param name="option">The word that asks for values; null if the members have none.</param>
+    /// <param name="option">The option that adds values to the reply, such as WITHSCORES; null for a plain set.</param>
     public static KeyStep Step(
         RedisCall call, string? option, Func<KeyDraft, string[]> namesOf, Func<KeyDraft, string, RespReply>? valueOf)
     {

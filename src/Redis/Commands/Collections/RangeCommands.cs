@@ -43,8 +43,11 @@ internal static class RangeCommands
     private static KeyStep Remove(Selection select) =>
         new(key => SortedSetCommands.Remove(key, select(key.Scored.InOrder).Select(member => member.Name)));
 
-    /// <param name="at">The first of the two bounds; the options follow them.</param>
-    /// <param name="by">Null, like <paramref name="isReversed"/>, if an option says it.</param>
+    /// <summary>Parses the bounds and options of a ZRANGE-style command into a function that selects members.</summary>
+    /// <param name="at">The argument index of the first bound. The second bound and the options follow it.</param>
+    /// <param name="by">
+    /// The kind of bounds; null if the command's options choose it. Likewise for <paramref name="isReversed"/>.
+    /// </param>
     private static (Selection Select, bool WithScores) Query(RedisCall call, int at, By? by, bool? isReversed)
     {
         var (withScores, offset, limit) = (false, 0L, -1L);

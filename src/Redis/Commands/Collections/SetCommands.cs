@@ -27,7 +27,7 @@ internal static class SetCommands
         .. WithStore("sdiff", (set, other) => set.ExceptWith(other)),
     ];
 
-    /// <summary>The option of SINTERCARD and ZINTERCARD.</summary>
+    /// <summary>Parses the LIMIT option of SINTERCARD and ZINTERCARD. No limit gives long.MaxValue.</summary>
     public static long LimitOf(RedisCall call, KeyDraft[] keys)
     {
         var limit = 0L;
@@ -64,7 +64,10 @@ internal static class SetCommands
         return members;
     }
 
-    /// <summary>No order is promised, but programs have come to rely on that of a small set of integers.</summary>
+    /// <summary>
+    /// Sorts the members if all are integers. Redis promises no order, but programs rely on it sorting small sets of
+    /// integers.
+    /// </summary>
     private static IEnumerable<string> InOrder(HashSet<string> members) =>
         members.All(member => NumberOf(member) is not null) ? members.OrderBy(NumberOf) : members;
 

@@ -4,7 +4,9 @@ using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands on the members of sorted sets. A sorted set is one value, as a set is.</summary>
+/// <summary>
+/// Commands on the members of sorted sets. A sorted set is stored as one value, and read and written whole.
+/// </summary>
 internal static class SortedSetCommands
 {
     public static readonly RedisCommand[] All =
@@ -39,7 +41,7 @@ internal static class SortedSetCommands
         return removed;
     }
 
-    /// <summary>Replaces whatever the key holds.</summary>
+    /// <summary>Replaces the key's value with a sorted set of these members, and returns their number.</summary>
     public static int Store(KeyDraft key, ScoredMember[] members)
     {
         KeyCommands.DeleteIf(key, key.Exists);

@@ -41,7 +41,10 @@ internal static class ConnectionCommands
         return new(Ok);
     }
 
-    /// <summary>StackExchange.Redis repeats its choice after a script, also within a transaction.</summary>
+    /// <summary>
+    /// Handles SELECT in a transaction or script, where only the current database is accepted. StackExchange.Redis
+    /// sends such a SELECT after a script.
+    /// </summary>
     private static RespReply SelectAgain(RedisCall call, KeyDraft[] _) =>
         Databases.Of(call, 1) == call.Session.Database ? Ok : throw Databases.NoSwitch;
 

@@ -12,8 +12,8 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A shorter outage closes nothing. During a longer one, connections are closed this often: they are still
-    /// accepted, so that monitoring works.
+    /// How long the node must be unable to serve before connections are closed, and the interval between further
+    /// closings. New connections are still accepted, so that monitoring works.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -24,7 +24,10 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
     private long _accepted;
     private long _commands;
 
-    /// <summary>When the outage was noticed, or last closed the connections.</summary>
+    /// <summary>
+    /// The timestamp at which the current outage was noticed, or connections were last closed; null while the node
+    /// serves.
+    /// </summary>
     private long? _outage;
 
     private volatile bool _isDemoted;
@@ -45,7 +48,10 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
 
     public void Remove(RedisSession session) => _open.TryRemove(session, out _);
 
-    /// <summary>A client remembers a no, and sends no writes. So it is closed when the node serves again.</summary>
+    /// <summary>
+    /// Whether to report this node as a primary. A client that is told "replica" remembers it and sends no writes, so
+    /// its connection is marked to be closed when the node recovers.
+    /// </summary>
     public bool IsPrimaryFor(RedisSession session)
     {
         if (view.IsReady || !(_isDemoted || view.Status.Removed)) return true;
@@ -66,7 +72,7 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
 
     private void CheckRole()
     {
-        // A node that is being filled is not ready, but is in touch with the others.
+        // A node that is still copying its data is not ready, but it reaches the others, so that is no outage.
         if (view.IsReady || view.Status is { Fill: not null, Removed: false })
         {
             (_outage, _isDemoted) = (null, false);

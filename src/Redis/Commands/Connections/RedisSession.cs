@@ -4,27 +4,29 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Sends a subscriber its messages, unless their token is canceled first.</summary>
+/// <summary>
+/// Queues pub/sub messages for a connection. A message is dropped if its cancellation token fires before it is sent.
+/// </summary>
 internal interface IPushes
 {
-    /// <summary>Waits until the client has accepted enough of the earlier ones.</summary>
+    /// <summary>Queues a message, after waiting for the client to read enough of the earlier ones.</summary>
     Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted);
 
-    /// <returns>False if too much waits for the client already.</returns>
+    /// <returns>False if the message was not queued, because the client's output buffer is full.</returns>
     bool TryPush(RespReply message, bool isResp3, CancellationToken unwanted);
 }
 
 /// <summary>The state of one connection. Its settings change only through commands that run alone.</summary>
-/// <param name="close">Reads no further request.</param>
+/// <param name="close">Stops reading requests, which ends the connection once the pending replies are sent.</param>
 internal sealed class RedisSession(
     ConnectionContext connection, RedisNode node, IPushes pushes, Action close, Func<long?> idleMark)
 {
     private const string DefaultUser = "default";
 
-    /// <summary>A token is not hashed and looked up again for this long.</summary>
+    /// <summary>How long a successful check of the access token is reused.</summary>
     private static readonly TimeSpan Trust = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Null: the client needs a token.</summary>
+    /// <summary>The client's identity and rights without AUTH; null if it needs a token.</summary>
     private readonly Caller? _withoutToken =
         node.Engine.Access.WithoutToken(connection.Features.Get<CertificateOwner>()?.ToString(), null) is { } grant
             ? new(grant, RedisNode.Rules) { Address = AddressOf(connection) }
@@ -48,7 +50,10 @@ internal sealed class RedisSession(
 
     private Caller? WithoutToken => node.Engine.Access.Trusts(_certified) ? _withoutToken : null;
 
-    /// <summary>Null while a command runs. Two equal marks show that none ran in between.</summary>
+    /// <summary>
+    /// The number of commands admitted so far, or null while one runs. Two equal readings show that no command ran in
+    /// between.
+    /// </summary>
     public long? IdleMark => idleMark();
 
     public bool IsResp3 { get; set; }
@@ -61,23 +66,30 @@ internal sealed class RedisSession(
 
     public int Database { get; set; }
 
-    /// <summary>Commands on different keys may take effect in any order.</summary>
+    /// <summary>Whether only commands on the same key keep their order (CLIENT ORDER KEY).</summary>
     public bool OrdersByKey { get; set; } = node.Hosting.OrdersByKey;
 
-    /// <summary>Whether later subscriptions leave out the "set" of a value that they have reported already.</summary>
+    /// <summary>
+    /// Whether new keyspace subscriptions omit "set" events that only renew a value already reported.
+    /// </summary>
     public bool SkipsRenewals { get; set; }
 
-    /// <summary>Whether its first command that tells was one for a Sentinel; see <see cref="Sentinel"/>.</summary>
+    /// <summary>
+    /// Whether the client uses this connection as one to a <see cref="Sentinel"/>; null until a command reveals it.
+    /// </summary>
     public bool? IsOfSentinel { get; set; }
 
-    /// <summary>The reader of the connection keeps it.</summary>
+    /// <summary>The connection's MULTI and WATCH state, which its read loop maintains.</summary>
     public TransactionState Transaction { get; } = new(node);
 
     public Subscriptions Subscriptions { get; } = new();
 
     public IPushes Pushes => pushes;
 
-    /// <summary>In RESP2 a subscriber could not tell most replies from notifications.</summary>
+    /// <summary>
+    /// Whether the connection is in RESP2's subscriber mode. Most commands are then refused, since their replies could
+    /// be mistaken for messages.
+    /// </summary>
     public bool OnlyListens => !IsResp3 && Subscriptions.Count > 0;
 
     public static IPAddress? AddressOf(ConnectionContext connection) =>
@@ -97,8 +109,10 @@ internal sealed class RedisSession(
     /// <returns>Whether a change has failed since the last call.</returns>
     public bool TakeFailure() => Interlocked.Exchange(ref _hasFailedChange, false);
 
-    /// <summary>What the client may do now: its token may have been revoked since it authenticated.</summary>
-    /// <exception cref="CommandException">It may do nothing, or that cannot be checked.</exception>
+    /// <summary>
+    /// Returns the client's current identity and rights, checking that its token has not been revoked.
+    /// </summary>
+    /// <exception cref="CommandException">The client is not authenticated, or its token cannot be checked.</exception>
     public async ValueTask<Caller> CallerAsync()
     {
         if (_login is not { } login)

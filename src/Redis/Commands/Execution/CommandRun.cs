@@ -3,12 +3,14 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands of one connection that work on the same drafts, and are committed together.</summary>
+/// <summary>
+/// Runs commands of one connection on shared in-memory copies of their keys (drafts), and commits them atomically.
+/// </summary>
 internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
 {
     /// <summary>
-    /// A pipeline that writes so many keys waits for them in a group. With more, nearly all groups would conflict with
-    /// each other, and its commands are faster one by one.
+    /// The most written keys for which a pipeline waits out a conflict, to commit with other transactions. With more
+    /// keys, nearly all such groups would conflict, and running the commands one by one is faster.
     /// </summary>
     private const int FewKeys = 4;
 
@@ -28,8 +30,10 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
 
     public RespReply? Postponed { get; private set; }
 
-    /// <summary>Commands of a pipeline, which would be as correct one by one.</summary>
-    /// <returns>The replies to the first of them; null if nothing was done, and they should go one by one.</returns>
+    /// <summary>Tries to run the commands of a pipeline as one transaction. This is only an optimization.</summary>
+    /// <returns>
+    /// The replies to a prefix of the commands; null if nothing was done, and they should run one by one.
+    /// </returns>
     public static async ValueTask<List<RespReply>?> TryAsync(RedisCall[] calls)
     {
         var run = new CommandRun(calls, ScriptLimits.Quick);
@@ -46,13 +50,15 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         {
             unknown = calls[0].Failed(e);
         }
-        // Reads after the last change can still be answered. An earlier one would see later changes.
+        // The outcome is unknown. Reads after the last write can simply run again. Earlier reads must fail, since they
+        // might now see writes that were sent after them.
         var between = CommandException.NotDone("The outcome of the commands around it is unknown.").Reply;
         return [.. calls.Take(Math.Max(Array.FindLastIndex(calls, call => call.Writes) + 1, 1))
             .Select(call => call.Writes ? unknown : between)];
     }
 
-    /// <returns>Committed if <see cref="Replies"/> are true.</returns>
+    /// <summary>Runs and commits the commands, then sends the messages that they published.</summary>
+    /// <returns>The outcome. <see cref="Replies"/> are valid only if it is Committed.</returns>
     public async ValueTask<Result<WriteResult>> CommitAsync(Sharing sharing)
     {
         var ended = await StoreAsync(sharing);
@@ -65,7 +71,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
     {
         var engine = _node.Engine;
         if (_keys.Length == 0) return Apply([], []);
-        // One key needs no locks, unless its version matters.
+        // A single key needs no transaction, unless WATCH must compare its version.
         if (_keys is [var key] && calls[0].Queued is not { Watched.Count: > 0 })
             return await _node.Editor.EditAsync(
                 _caller, key, draft => Apply([draft], []), _written.Count > 0, isSlow: sharing == Sharing.Alone);

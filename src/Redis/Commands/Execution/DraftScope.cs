@@ -2,7 +2,10 @@ using OrleansKv.Redis.Lua;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>One attempt of commands that are committed together: their drafts, and what waits for the commit.</summary>
+/// <summary>
+/// The state of one attempt to run commands atomically: uncommitted copies of their keys (drafts), the script budget,
+/// and the messages to publish after the commit.
+/// </summary>
 internal sealed class DraftScope(Dictionary<Key, KeyDraft> drafts, ScriptLimits limits, TimeProvider time)
 {
     public ScriptBudget Budget => field ??= new(limits, time);

@@ -3,14 +3,19 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>What a command, whose arguments have been checked, does to one of its keys.</summary>
-/// <param name="OnDraft">The handler. It may run several times, and has no effects outside of the draft.</param>
-/// <param name="Shortcut">
-/// The step as a single change, if the store can decide it without a read: then it never competes with other changes.
+/// <param name="OnDraft">
+/// Applies the command to an uncommitted copy of the key. It may run several times, so it must have no other effects.
 /// </param>
-/// <param name="Reply">If the shortcut was committed or its condition failed; otherwise the handler runs.</param>
+/// <param name="Shortcut">
+/// An equivalent change that the store can apply without a prior read, and so without conflicts; null if none.
+/// </param>
+/// <param name="Reply">
+/// Builds the reply if the shortcut committed or failed its condition. If the value did not allow it, OnDraft runs
+/// instead.
+/// </param>
 internal readonly record struct KeyStep(
     Func<KeyDraft, RespReply> OnDraft, Change? Shortcut = null, Func<WriteResult, RespReply>? Reply = null)
 {
-    /// <summary>A <see cref="Reply"/>: 1 or 0.</summary>
+    /// <summary>A <see cref="Reply"/> function that answers 1 if the change committed, and otherwise 0.</summary>
     public static RespReply IsCommitted(WriteResult result) => result is WriteResult.Committed;
 }

@@ -3,26 +3,31 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// Lets the commands of a connection take effect in the order in which they were sent. A round trip for each would be
-/// too slow for clients that send everything on one connection, so a run of waiting commands is one transaction: it is
-/// atomic, and so every order that can be observed is the right one.
+/// Makes a connection's commands take effect in the order sent. One round trip per command would be too slow for
+/// clients that multiplex one connection, so consecutive waiting commands (a run) form one transaction. Since that is
+/// atomic, no client can see them out of order.
 /// </summary>
 /// <remarks>
-/// If a run on many keys conflicts with a transaction, its commands run one by one. Groups of such runs nearly all
-/// conflict with each other, which halves the rate with 16 of 1,000 keys.
+/// If a run on many keys conflicts with a transaction, its commands run one by one. Committing such runs in groups
+/// causes constant conflicts, which halves the rate when each writes 16 of 1,000 keys.
 /// </remarks>
 /// <param name="runAlone">Carries out a command by itself.</param>
 /// <param name="end">Takes the reply of a command.</param>
 internal sealed class OrderedCommands(
     Func<RedisCall, ValueTask<RespReply>> runAlone, Action<RedisCall, RespReply> end)
 {
-    /// <summary>A transaction takes two round trips, so it pays from this many commands on.</summary>
+    /// <summary>The fewest commands worth combining into a transaction, which takes two round trips.</summary>
     private const int ShortestRun = 3;
 
-    /// <summary>The number of reads in a row that make a run of their own, which needs no locks.</summary>
+    /// <summary>
+    /// The number of consecutive reads that are split off into a read-only transaction, which needs no locks.
+    /// </summary>
     private const int ManyReads = 8;
 
-    /// <summary>The commands that go one by one after a run has lost; it doubles while runs keep losing.</summary>
+    /// <summary>
+    /// How many commands run one by one after a combined run has failed to commit. It doubles with each further
+    /// failure.
+    /// </summary>
     private const int FirstPenalty = 32;
 
     private const int HighestPenalty = 4096;
@@ -39,8 +44,10 @@ internal sealed class OrderedCommands(
         lock (_gate) _waiting.Add(call);
     }
 
-    /// <summary>Called when no further command is about to be added.</summary>
-    /// <returns>If it was idle: completes when it is idle again.</returns>
+    /// <summary>Starts running the waiting commands, unless that is already under way.</summary>
+    /// <returns>
+    /// A task that completes when the queue is drained; already complete if this call started nothing.
+    /// </returns>
     public Task StartAsync()
     {
         lock (_gate)
@@ -51,10 +58,13 @@ internal sealed class OrderedCommands(
         return RunAllAsync();
     }
 
-    /// <summary>No further command starts; those that wait get no reply.</summary>
+    /// <summary>Starts no further commands. Those still waiting get no reply.</summary>
     public void Stop() => _isStopped = true;
 
-    /// <summary>A transaction that watches keys is left out: it must see them as they are stored.</summary>
+    /// <summary>
+    /// Whether a command can share a transaction with the first of a run. An EXEC with watched keys cannot, because it
+    /// must compare their stored versions.
+    /// </summary>
     private static bool MayJoin(RedisCall call, RedisCall first) =>
         call.Command.Run is null && call.Queued is not { Watched.Count: > 0 }
         && ReferenceEquals(call.Caller.Grant, first.Caller.Grant);
@@ -71,7 +81,10 @@ internal sealed class OrderedCommands(
         }
     }
 
-    /// <summary>Messages keep the order in which they are started.</summary>
+    /// <summary>
+    /// Runs consecutive PUBLISH commands concurrently. Their messages still arrive in the order in which they were
+    /// started.
+    /// </summary>
     private async Task PublishAsync(RedisCall[] run)
     {
         var started = Array.ConvertAll(run, call => runAlone(call).AsTask());
@@ -83,7 +96,8 @@ internal sealed class OrderedCommands(
     {
         var replies = await CommandRun.TryAsync(run);
         _penalty = replies is null ? Math.Clamp(2 * _penalty, FirstPenalty, HighestPenalty) : _penalty * 3 / 4;
-        // The command at which a run has stopped needs more time or memory than it gets among others.
+        // If the run stopped at its first command, run that one alone: it needs more time or memory than it gets in a
+        // run.
         _oneByOne = replies is null ? _penalty : replies.Count == 0 ? 1 : 0;
         foreach (var (call, reply) in run.Zip(replies ?? [])) end(call, reply);
         return replies?.Count ?? 0;
@@ -106,7 +120,10 @@ internal sealed class OrderedCommands(
         }
     }
 
-    /// <summary>A run makes one revision of each key, but a history must have the value of each command.</summary>
+    /// <summary>
+    /// Whether the command rewrites a key of the run that may keep a history. It cannot join then: a run stores one
+    /// revision per key, but a history must show each command's value.
+    /// </summary>
     /// <param name="written">The keys that the run writes so far; those of the call are added.</param>
     private static bool HidesRevision(RedisCall call, HashSet<Key> written)
     {

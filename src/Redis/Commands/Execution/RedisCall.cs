@@ -4,7 +4,7 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>The memory for the reply to one command.</summary>
+/// <summary>Reserves memory from the node's budget for the reply to one command.</summary>
 internal interface IReplyMemory
 {
     bool TryReserve(long bytes);
@@ -16,7 +16,10 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     private Caller? _caller;
     private long _held;
 
-    /// <summary>Its keys cannot be found. Redis says so when a command runs, and not when it is queued.</summary>
+    /// <summary>
+    /// The error from locating the keys among the arguments. It is deferred, because Redis reports it when the command
+    /// runs, not when MULTI queues it.
+    /// </summary>
     private CommandException? _malformed;
 
     public RedisNode Node => node;
@@ -30,10 +33,13 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>The size of the call's arguments; for an EXEC, of its commands.</summary>
     public long Bytes => Queued?.Bytes ?? arguments.Sum(argument => (long)argument.Length);
 
-    /// <summary>Set by <see cref="Check"/>.</summary>
+    /// <summary>The keys that the command names. Set by <see cref="Check"/>.</summary>
     public Key[] Keys { get; private set; } = [];
 
-    /// <summary>Set by <see cref="Check"/>, unless the command needs no role.</summary>
+    /// <summary>
+    /// The client's identity and rights in its database. Set by <see cref="Check"/>, except for commands such as AUTH
+    /// that need no role.
+    /// </summary>
     public Caller Caller => _caller!;
 
     /// <summary>Whether it may change keys.</summary>
@@ -42,18 +48,22 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>The queued commands, if this call is an EXEC.</summary>
     public QueuedCommands? Queued { get; private set; }
 
-    /// <summary>While it works on drafts together with other commands or keys.</summary>
+    /// <summary>
+    /// The attempt that this command is part of, set by <see cref="Apply"/>; null if it runs directly.
+    /// </summary>
     public DraftScope? Scope { get; private set; }
 
-    /// <summary>The protocol for which it shapes its reply: that of its connection, or of its script.</summary>
+    /// <summary>Whether the reply is shaped for RESP3, as chosen by the connection or by the calling script.</summary>
     public bool IsResp3 { get; init; } = session.IsResp3;
 
-    /// <summary>The place of its reply; set when it starts. Null within a transaction or a script.</summary>
+    /// <summary>
+    /// Reserves memory for the reply. Set when the command starts; null inside an atomic transaction or a script.
+    /// </summary>
     public IReplyMemory? Slot { get; set; }
 
     public byte[] this[int index] => arguments[index];
 
-    /// <summary>The beginning of an argument, for an error.</summary>
+    /// <summary>Decodes an argument as text, truncated for use in an error message.</summary>
     public static string Quote(ReadOnlySpan<byte> argument, int most = RedisLimits.NameBytes) =>
         Encoding.UTF8.GetString(argument[..Math.Min(argument.Length, most)]);
 
@@ -80,13 +90,13 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         : throw new CommandException(
             $"ERR value is out of range, value must between {-long.MaxValue} and {long.MaxValue}");
 
-    /// <summary>The arguments after a number of keys.</summary>
+    /// <summary>Reads the numkeys argument at an index, and returns the indexes of the keys that follow it.</summary>
     public IEnumerable<int> Counted(int index, string tooMany) =>
         Integer(index, 1, "ERR numkeys should be greater than 0") is var count && count < Count - index
             ? Enumerable.Range(index + 1, (int)count)
             : throw new CommandException(tooMany);
 
-    /// <summary>Members with their values: each pair is an array in RESP3, and RESP2 has them in turn.</summary>
+    /// <summary>A reply of members with their values: an array of pairs in RESP3, or a flat array in RESP2.</summary>
     public RespReply Pairs(IEnumerable<(RespReply Name, RespReply Value)> pairs) => RespReply.Array(IsResp3
         ? pairs.Select(pair => RespReply.Array(pair.Name, pair.Value))
         : pairs.SelectMany(pair => new[] { pair.Name, pair.Value }));
@@ -107,8 +117,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         (e is DraftException draft ? CommandException.Of(draft.Refusal) : e as CommandException)?.Reply;
 
     /// <summary>Decides whether the command may run, and finds its keys.</summary>
-    /// <param name="caller">Null if the command needs none.</param>
-    /// <exception cref="CommandException">It may not.</exception>
+    /// <param name="caller">The client's identity; null if the command needs no authentication.</param>
+    /// <exception cref="CommandException">The command is not allowed, or a key is invalid.</exception>
     public void Check(Caller? caller)
     {
         _caller = caller is null ? null : Databases.In(caller, session.Database);
@@ -134,14 +144,17 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         Keys = [.. places.Select(index => KeyOf(arguments[index], command.Role == Role.Read || command.OnlyDeletes))];
     }
 
-    /// <summary>Makes it the EXEC of these commands.</summary>
+    /// <summary>Attaches the commands that MULTI queued to this EXEC call. Does not run them.</summary>
     public void Execute(QueuedCommands queued) => (Queued, Keys, Writes) = (queued, queued.Keys, queued.Writes);
 
-    /// <summary>Records the command with the client's address, once for all the calls that it makes.</summary>
+    /// <summary>
+    /// Writes one audit line for the command, with the client's address. It covers all engine calls that the command
+    /// makes.
+    /// </summary>
     public void Audit() => _caller = node.Engine.Audit.Record(
         Caller, (log, holder) => Log.Requested(log, holder, session.Address, command.Name));
 
-    /// <summary>Carries it out by itself.</summary>
+    /// <summary>Runs and commits the command on its own.</summary>
     /// <returns>The reply, which may be an error.</returns>
     public async ValueTask<RespReply> RunAsync()
     {
@@ -163,8 +176,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         }
     }
 
-    /// <summary>Carries it out on drafts.</summary>
-    /// <returns>The reply, which is true once they are committed. After an error they are as they were.</returns>
+    /// <summary>Runs the command on the scope's uncommitted copies of its keys.</summary>
+    /// <returns>The reply, which may be an error. It is valid only once those copies are committed.</returns>
     public RespReply Apply(DraftScope scope)
     {
         try
@@ -185,7 +198,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
         }
     }
 
-    /// <returns>The reply to a command that has met a bug.</returns>
+    /// <summary>Logs an unexpected exception.</summary>
+    /// <returns>An error reply that says that the outcome is unknown.</returns>
     public RespReply Failed(Exception e)
     {
         Log.CommandFailed(node.Log, e, command.Name);
@@ -203,7 +217,10 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
             ? reply
             : throw CommandException.Overloaded;
 
-    /// <summary>Accounts for a part of a reply that is collected over time.</summary>
+    /// <summary>
+    /// Charges one part of a growing reply to the node's memory budget. Throws if memory is short, or the reply gets
+    /// too large.
+    /// </summary>
     /// <param name="instead">What the client can do if the reply is too large.</param>
     public RespReply Hold(RespReply part, string instead)
     {

@@ -4,7 +4,10 @@ using static OrleansKv.Redis.Wire.CommandException;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Carries out one command that works on drafts, in the cheapest way that is atomic.</summary>
+/// <summary>
+/// Runs one command on keys in the cheapest atomic way: as a single change, a compare-and-set or a transaction. Some
+/// commands are split if they cannot be one transaction.
+/// </summary>
 internal static class StepRunner
 {
     public static ValueTask<RespReply> RunAsync(RedisCall call) => call.Command switch
@@ -27,11 +30,12 @@ internal static class StepRunner
         var run = new CommandRun([call], limits);
         var ended = await run.CommitAsync(limits == ScriptLimits.Full ? Sharing.Alone : Sharing.Usual);
         var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as WriteResult.TooLong)?.Reason;
-        // A full disk takes no locks, and deleting is the way out.
+        // A full disk cannot store transaction locks. Go key by key, so that deletes can still free space.
         if (ended.Value is WriteResult.InsufficientStorage && call.Command.Combine is not null
             && (MaySplit(call) || call.Command.OnlyDeletes))
             return await SplitAsync(call);
-        // Release 0.4 always split these, so they must not fail where so many locks cannot be had.
+        // The large transaction was not applied. Go key by key instead of failing, as release 0.4 always did at this
+        // size.
         if (ended.Value is WriteResult.NotApplied && call.Command.Combine is not null && MaySplit(call)
             && call.Keys.Distinct().Count() > Limits.TransactionKeys)
             return await SplitAsync(call);
@@ -80,13 +84,13 @@ internal static class StepRunner
     }
 
     /// <summary>
-    /// Some keys side by side. After a failure no further ones are started, and all that were started have ended when
-    /// it returns.
+    /// Runs a command separately for each key, several at a time and not atomically. After a failure it starts no more
+    /// keys, but waits for those in flight.
     /// </summary>
     private static async ValueTask<RespReply> RunEachAsync(RedisCall call)
     {
         var (stepOf, combine) = (call.Command.Step!, call.Command.Combine!);
-        // All arguments are checked before a key is changed, and of several steps for one key the last counts.
+        // Check all arguments before any key is changed. If a key is written twice, only its last write is made.
         var steps = call.Keys.Select((_, index) => (Index: index, Step: stepOf(call, index))).ToArray();
         if (call.Command.Role > Role.Read && steps.Length > 1)
             steps = [.. steps.GroupBy(one => call.Keys[one.Index], (_, same) => same.Last())];

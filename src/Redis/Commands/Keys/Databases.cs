@@ -2,7 +2,10 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Database 0 is the ordinary keys, and each of the others an application (rule R61).</summary>
+/// <summary>
+/// Maps Redis database numbers to the store: 0 is the ordinary keys, and each other database is a separate application
+/// (rule R61).
+/// </summary>
 internal static class Databases
 {
     public const int Count = 16;

@@ -8,7 +8,9 @@ internal static class ExpiryCommands
 {
     private const int Second = 1000;
 
-    /// <summary>The end of the year 9999: the other interfaces show an expiry as a date.</summary>
+    /// <summary>
+    /// The latest expiry allowed, the end of the year 9999, because other interfaces show an expiry as a date.
+    /// </summary>
     private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     public static readonly RedisCommand[] All =
@@ -27,7 +29,7 @@ internal static class ExpiryCommands
     public static CommandException Invalid(RedisCall call) =>
         new($"ERR invalid expire time in '{call.Command.Name}' command");
 
-    /// <param name="isDuration">From now; otherwise a Unix time.</param>
+    /// <param name="isDuration">Whether the time is relative to now; otherwise it is a Unix time.</param>
     public static KeyExpiry ExpiryOf(RedisCall call, long time, bool inSeconds, bool isDuration)
     {
         var now = call.Node.Hosting.Now();

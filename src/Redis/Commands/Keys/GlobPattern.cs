@@ -4,7 +4,7 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>The steps that are left to the patterns of one command or subscription.</summary>
+/// <summary>Limits the work that one command or subscription may spend on matching glob patterns.</summary>
 internal sealed class MatchBudget
 {
     private long _steps = RedisLimits.MatchSteps;
@@ -28,7 +28,7 @@ internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
         ? pattern
         : throw new CommandException($"ERR the pattern is longer than {RedisLimits.PatternBytes} bytes");
 
-    /// <summary>The text that everything it matches begins with.</summary>
+    /// <summary>The literal text before the first wildcard, with which every match begins.</summary>
     public string Prefix
     {
         get
@@ -36,7 +36,7 @@ internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
             var literal = new List<byte>();
             for (var i = 0; i < _pattern.Length && !"*?["u8.Contains(_pattern[i]); i++)
                 literal.Add(_pattern[i] == '\\' && i + 1 < _pattern.Length ? _pattern[++i] : _pattern[i]);
-            // A wildcard may follow in the middle of a character.
+            // Drop an incomplete UTF-8 sequence at the end: a wildcard may stand in the middle of a character.
             var text = new char[literal.Count];
             Utf8.ToUtf16([.. literal], text, out _, out var length, replaceInvalidSequences: false);
             return new(text, 0, length);
@@ -55,7 +55,10 @@ internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
 
     public bool Matches(string text) => Matches(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Only the last star ever takes more, so no pattern takes exponential time.</summary>
+    /// <summary>
+    /// Whether the pattern matches the whole text. It backtracks only to the latest star, so it never takes exponential
+    /// time.
+    /// </summary>
     /// <exception cref="CommandException">The budget is used up.</exception>
     public bool Matches(ReadOnlySpan<byte> text)
     {

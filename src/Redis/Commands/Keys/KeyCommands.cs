@@ -77,7 +77,10 @@ internal static class KeyCommands
         return 1;
     }
 
-    /// <summary>Database 0 comes first, and by the store's clear: if that is refused, nothing is deleted.</summary>
+    /// <summary>
+    /// Runs FLUSHDB or FLUSHALL. Database 0 is cleared first and atomically, so nothing is deleted if that is refused.
+    /// Other databases are deleted key by key.
+    /// </summary>
     private static async ValueTask<RespReply> ClearAsync(RedisCall call, IEnumerable<int> databases)
     {
         if (call.Count > 2 || (call.Count == 2 && call.Word(1) is not ("SYNC" or "ASYNC")))

@@ -4,19 +4,24 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands that stand on listings. Only the keys that begin as the pattern does are looked at.</summary>
+/// <summary>
+/// SCAN, KEYS, DBSIZE and the scans of collections. Listings read only the keys with the pattern's literal prefix.
+/// </summary>
 internal static class ScanCommands
 {
     private const int DefaultCount = 10;
 
-    /// <summary>A collection of up to so many members comes in one page, like a small one of Redis.</summary>
+    /// <summary>
+    /// The most members for which a scan always returns a single page, as Redis does for small collections.
+    /// </summary>
     private const int SmallCollection = 1000;
 
     /// <summary>The fewest members in a page of a large collection: each page reads the whole collection.</summary>
     private const int SmallestPage = 100;
 
     /// <summary>
-    /// Text that occurs in the names of the tags of ASP.NET's output cache. Other clients may rely on a single page.
+    /// The marker in the key names of ASP.NET's output cache tags. Only these collections are scanned in pages, since
+    /// other clients may rely on a single page.
     /// </summary>
     private const string OutputCacheTag = "__MSOCT";
 
@@ -28,11 +33,11 @@ internal static class ScanCommands
     ];
 
     /// <summary>
-    /// HSCAN, SSCAN and ZSCAN. Pages pace a client that sends commands for each member without waiting for them: with
-    /// all members in one page, it would block its own connection for seconds. Only a large tag of ASP.NET's output
-    /// cache gets pages, because existing programs may read only the first page of other keys.
+    /// Implements HSCAN, SSCAN and ZSCAN. They return all members in one page, because existing programs may read only
+    /// the first. The exception is a large tag of ASP.NET's output cache: that client sends commands for each member
+    /// without waiting, and would block its own connection for seconds.
     /// </summary>
-    /// <param name="valueOf">Null if the members have none.</param>
+    /// <param name="valueOf">Returns a member's value or score; null for a plain set.</param>
     public static KeyStep Members(
         RedisCall call, Func<KeyDraft, IEnumerable<string>> namesOf, Func<KeyDraft, string, RespReply>? valueOf)
     {
@@ -68,7 +73,10 @@ internal static class ScanCommands
         CommandException.Checked(await call.Node.Engine.PurgeClearedAsync(caller));
     }
 
-    /// <summary>In the order of a checksum, which is the cursor: it is valid at every node, whatever changes.</summary>
+    /// <summary>
+    /// Selects one page of members by the checksums of their names. The cursor is a checksum too, so it stays valid at
+    /// every node and across changes.
+    /// </summary>
     private static (IEnumerable<string> Names, long Next) PageOf(IEnumerable<string> names, long cursor, int count)
     {
         var rest = names.Select(name => (Name: name, Place: PlaceOf(name))).Where(one => one.Place >= cursor).ToArray();

@@ -3,13 +3,15 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The cursors of SCAN. Clients parse a cursor as a number, and no number holds a key, so the node remembers the key.
-/// When there are too many, the oldest is forgotten (FIFO). Those that have been used are counted apart, so that a
-/// long scan does not push out the cursors with which others are about to continue.
+/// Maps SCAN cursors to the keys at which they continue, since clients require a cursor to be a number. The oldest are
+/// evicted first. Used and unused cursors have separate limits, so that one long scan does not evict the cursors that
+/// other clients still need.
 /// </summary>
 internal sealed class ScanCursors(OperationIdAllocator ids)
 {
-    /// <summary>Cursors stay below 2^53, where JavaScript's numbers are exact.</summary>
+    /// <summary>
+    /// The range of the random first cursor. It keeps cursors below 2^53, where JavaScript's numbers are exact.
+    /// </summary>
     private const long Half = 1L << 52;
 
     private readonly Lock _gate = new();
@@ -17,7 +19,10 @@ internal sealed class ScanCursors(OperationIdAllocator ids)
     private readonly LinkedList<Position> _unused = new();
     private readonly LinkedList<Position> _used = new();
 
-    /// <summary>Begins at random, so that a cursor of another node or of an earlier start is not mistaken.</summary>
+    /// <summary>
+    /// The last cursor issued. It starts at random, so that cursors from another node or an earlier process are
+    /// rejected.
+    /// </summary>
     private long _last = 1 + (long)((ids.Next().High >> 8) % Half);
 
     /// <returns>The last key of the previous page; null at the beginning.</returns>
@@ -35,7 +40,8 @@ internal sealed class ScanCursors(OperationIdAllocator ids)
         }
     }
 
-    /// <param name="key">Null: the scan is complete.</param>
+    /// <summary>Issues a cursor that continues after a key.</summary>
+    /// <param name="key">The last key of the page; null if the scan is complete, which gives the cursor 0.</param>
     public long Next(string? key)
     {
         if (key is null) return 0;

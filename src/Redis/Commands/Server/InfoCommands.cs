@@ -10,11 +10,14 @@ internal static class InfoCommands
 {
     private const string Events = "notify-keyspace-events";
 
-    /// <summary>What is always sent: del, set and expired, to both kinds of channels.</summary>
+    /// <summary>
+    /// The fixed value of notify-keyspace-events: del, set and expired, on both the per-key and the per-event channels.
+    /// </summary>
     private const string EventFlags = "g$xKE";
 
     /// <summary>
-    /// The flags that ask for changes of keys. Each such change is reported, or cannot happen here, like an eviction.
+    /// The notify-keyspace-events flags that CONFIG SET accepts. Their changes are either always reported or, like
+    /// evictions, never happen.
     /// </summary>
     private static readonly SearchValues<byte> Covered = SearchValues.Create("KEAg$lshzxetd"u8);
 
@@ -42,13 +45,14 @@ internal static class InfoCommands
         return RespReply.Array(Number(seconds), Number(microseconds));
     }
 
-    /// <returns>The replicas, besides the first, that every acknowledged change is on.</returns>
+    /// <summary>Answers WAIT immediately, since every acknowledged write is already on a majority.</summary>
+    /// <returns>The size of a majority, less one for the primary that Redis does not count.</returns>
     private static RespReply Wait(RedisCall call)
     {
         call.Integer(1);
         if (call.Integer(2, "ERR timeout is not an integer or out of range") < 0)
             throw new CommandException("ERR timeout is negative");
-        // Not 0: that would satisfy WAIT 0, and is the usual answer of a single node.
+        // Report a failed write as an error. A count of 0 would satisfy WAIT 0, and is normal for a single node.
         return call.Session.TakeFailure()
             ? throw new CommandException(
                 "ERR an earlier change on this connection was not stored, or may not have been: see its reply")

@@ -82,7 +82,10 @@ internal sealed class InfoReport(RedisCall call)
         ? ["role:master", "connected_slaves:0"]
         : ["role:slave", "master_link_status:down", "connected_slaves:0"];
 
-    /// <summary>Every caller sees database 0. Until it is counted, this replica's count stands in.</summary>
+    /// <summary>
+    /// The Keyspace section: database 0, and the other databases that the caller may read. Until database 0 has been
+    /// counted, the local replica's key count is shown.
+    /// </summary>
     private IEnumerable<string> Keyspace()
     {
         var stored = _status.Nodes.FirstOrDefault(node => node.Node == _status.Node)?.Keys ?? 0;

@@ -9,10 +9,12 @@ internal readonly record struct DatabaseSize(long Keys, long Expiring, long Aver
 /// </summary>
 internal sealed class KeyCensus(StoreEngine engine, IClusterView view, RedisHosting hosting)
 {
-    /// <summary>Pages of a database whose expiry times are read. The figures are extrapolated to the rest.</summary>
+    /// <summary>
+    /// How many pages of each database are read for expiry statistics, which are extrapolated to the rest.
+    /// </summary>
     private const int SampledPages = 5;
 
-    /// <summary>A slow count is reused for so many times as long as it took.</summary>
+    /// <summary>How long the result of a slow count is reused, as a multiple of the time that it took.</summary>
     private const int Reuse = 20;
 
     private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);

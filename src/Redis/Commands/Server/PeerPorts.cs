@@ -5,8 +5,8 @@ using OrleansKv.Redis.Wire;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// Questions to the Redis ports of the other nodes. A question and its answer are each an array of RESP, whose first
-/// string names the question. They have a character for each byte.
+/// Request-reply messaging between the nodes' Redis ports, for pub/sub and Sentinel. Each message is a RESP array whose
+/// first string names the request. Strings are Latin-1, one character per byte.
 /// </summary>
 internal sealed class PeerPorts(IPeerMessages messages)
 {
@@ -14,13 +14,15 @@ internal sealed class PeerPorts(IPeerMessages messages)
 
     public void Answer(string question, Func<string[], Task<string[]>> answer) => _answers.Add(question, answer);
 
-    /// <summary>Called when every question has its answer.</summary>
+    /// <summary>
+    /// Starts serving requests from peers. Call it after all handlers are registered with <see cref="Answer"/>.
+    /// </summary>
     public void Listen() => messages.Listen(async message =>
         Decode(message) is [var question, .. var arguments] && _answers.TryGetValue(question, out var answer)
             ? Encode(question, await answer(arguments))
             : []);
 
-    /// <returns>By node.</returns>
+    /// <returns>The answers of the other nodes, by node name.</returns>
     public async Task<Dictionary<string, string[]>> AskAsync(string question, params string[] arguments) =>
         (await messages.AskAllAsync(Encode(question, arguments)))
         .ToDictionary(answer => answer.Key, answer => Decode(answer.Value).Skip(1).ToArray());

@@ -1,8 +1,8 @@
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The microseconds of TIME. Rate limiters use them as members of a set, so no two readings may be equal, even at
-/// different nodes, whose clocks differ by more than a command takes. With n nodes, each uses every nth microsecond.
+/// The microsecond clock behind TIME. Rate limiters use its readings as set members, so they must be unique, even
+/// across nodes whose clocks differ. With n nodes, each uses every nth microsecond.
 /// </summary>
 internal sealed class RedisClock(RedisHosting hosting, IClusterView view, TimeProvider time)
 {

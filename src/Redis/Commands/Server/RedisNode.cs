@@ -5,13 +5,13 @@ using OrleansKv.Redis.Scripting;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>What the Redis port needs to know of its node, and tells it.</summary>
+/// <summary>The settings and callbacks that the hosting node gives its Redis port.</summary>
 /// <param name="Now">
 /// Unix milliseconds from which the store would count a time to live that began now (rule R47). By any earlier clock,
 /// PTTL could show more than was set.
 /// </param>
 /// <param name="Activity">
-/// For a connection, what to call with true when it becomes busy and with false when it is idle again.
+/// Returns a connection's callback, which gets true when the connection becomes busy and false when it is idle.
 /// </param>
 public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity)
 {
@@ -21,7 +21,7 @@ public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action
     /// <summary>Whether a new connection keeps the order only of commands on the same key.</summary>
     public bool OrdersByKey { get; init; }
 
-    /// <summary>What is too large for one transaction is refused, and not carried out in several steps.</summary>
+    /// <summary>Whether a command or MULTI that is too large for one transaction is refused instead of split.</summary>
     public bool RefusesOversize { get; init; }
 }
 
@@ -30,7 +30,10 @@ internal sealed class RedisNode(
     StoreEngine engine, IClusterView view, RedisHosting hosting, ChannelHub channels, Sentinel sentinel,
     RedisClients clients, RefusedCommands refused, ILoggerFactory logs)
 {
-    /// <summary>Its clients expect no refusal in a burst, no expired key, and no type of a string.</summary>
+    /// <summary>
+    /// How the engine treats Redis clients: a burst waits for room instead of being refused, expired keys are hidden,
+    /// and media types are ignored.
+    /// </summary>
     public static readonly DoorRules Rules =
         new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
 
@@ -40,7 +43,9 @@ internal sealed class RedisNode(
 
     public ScanCursors Cursors { get; } = new(engine.Ids);
 
-    /// <summary>New at each start, by which clients learn that their scripts are no longer cached.</summary>
+    /// <summary>
+    /// The run_id of INFO. It changes at each start, which tells clients that their scripts are no longer cached.
+    /// </summary>
     public string RunId { get; } = new Random(engine.Ids.Next().GetHashCode()).GetHexString(40, lowercase: true);
 
     public ScriptCache Scripts { get; } = new();

@@ -14,7 +14,9 @@ public sealed class RefusedCommands(ILoggerFactory logs)
     internal const string Others = "(others)";
     private const string Unnamed = "an unnamed library";
 
-    /// <summary>Each is a series of the metric, and clients choose the unknown ones.</summary>
+    /// <summary>
+    /// The most command names counted separately. Each is a metric series, and clients can send arbitrary names.
+    /// </summary>
     private const int MostNames = 100;
 
     private readonly Lock _gate = new();

@@ -7,12 +7,13 @@ using static OrleansKv.Redis.Wire.RespReply;
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The node as a Redis Sentinel: it names a node that serves, and announces a switch away from any node that stops
-/// serving: its listener may have asked another Sentinel. Sentinels need not agree, because every node takes writes.
+/// Emulates Redis Sentinel. It names a serving node as the primary, and announces a switch away from any node that
+/// stops serving, since a subscriber may have got that address from another Sentinel. Sentinels need not agree, because
+/// every node takes writes.
 /// </summary>
 /// <remarks>
-/// It names another node than itself whenever it can. Some clients listen to one Sentinel only, and one that is frozen
-/// announces nothing: this way a frozen node is either not the client's Sentinel, or not the node that it uses.
+/// It prefers to name a node other than itself. Some clients listen to only one Sentinel, and a frozen node announces
+/// nothing, so a client's Sentinel should not also be its primary.
 /// </remarks>
 internal sealed class Sentinel : BackgroundService
 {
@@ -21,7 +22,10 @@ internal sealed class Sentinel : BackgroundService
     private const string Down = "+sdown";
     private const string Joined = "+sentinel";
 
-    /// <summary>Fixed, because some clients look for theirs in a list. The second is Redis' example.</summary>
+    /// <summary>
+    /// The accepted service names. They are fixed, because some clients look theirs up in SENTINEL MASTERS. The second
+    /// is the one in Redis' examples.
+    /// </summary>
     private static readonly string[] Names = ["orleanskv", "mymaster"];
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
@@ -48,14 +52,18 @@ internal sealed class Sentinel : BackgroundService
         peers.Listen();
         channels.Subscribed += topic =>
         {
-            // A client that comes back after a restart of this node listens without asking.
+            // Start monitoring on a subscription too: after this node restarts, a client may subscribe again without a
+            // query.
             if (Announces(topic.Name) || topic.Name == "[-+]sdown") _asked.TrySetResult();
         };
     }
 
     public static bool Announces(string channel) => channel is Switched or Down or Joined;
 
-    /// <summary>The topics that clients subscribe to by themselves when they connect, whatever their token.</summary>
+    /// <summary>
+    /// Whether any token may subscribe to a topic. True for the failover channels that client libraries subscribe to
+    /// automatically.
+    /// </summary>
     public static bool IsForEveryone(string topic) =>
         topic is ['+' or '-', ..] or ['[', '-', '+', ']', ..] or "switch-master" or "__Booksleeve_MasterChanged";
 
@@ -78,8 +86,8 @@ internal sealed class Sentinel : BackgroundService
 
     private async ValueTask<RespReply> AnswerAsync(RedisCall call)
     {
-        // StackExchange.Redis asks every server, and takes one that answers for no store. Only when it does look for
-        // a Sentinel, it sends neither CLIENT nor CONFIG first; and then it wants INFO to confirm the mode.
+        // StackExchange.Redis probes every server with SENTINEL, and stores no data on one that answers. When it really
+        // wants a Sentinel, it sends neither CLIENT nor CONFIG first, and expects INFO to confirm the mode.
         if (call.Session.Library == "SE.Redis") throw new CommandException("ERR unknown command 'SENTINEL'");
         var kind = call.Word(1);
         if (kind == "MASTERS") call.Session.IsOfSentinel ??= true;
@@ -105,7 +113,8 @@ internal sealed class Sentinel : BackgroundService
         ? [own.Host, own.Port.ToString(CultureInfo.InvariantCulture), _view.IsReady ? "1" : "0"]
         : [];
 
-    /// <returns>The other nodes that answer. Whoever asks meanwhile shares the round.</returns>
+    /// <summary>Polls the nodes, and updates the choice of primary. Concurrent callers share one poll.</summary>
+    /// <returns>The other nodes that answered.</returns>
     private Task<Port[]> LookAsync()
     {
         lock (_gate) return _looking is { IsCompleted: false } running ? running : _looking = Task.Run(ChooseAsync);
@@ -115,7 +124,7 @@ internal sealed class Sentinel : BackgroundService
     {
         var (answers, self) = (await _peers.AskAsync(Question), _view.Status.Node);
         answers[self] = Own();
-        // From the next name on, so that the nodes share the clients; itself last.
+        // Start with the node after this one, and put this one last, so that clients are spread over the nodes.
         Port[] ports = [.. answers.Where(answer => answer.Value.Length >= 3)
             .Select(answer => new Port(answer.Key, answer.Value[0], answer.Value[1], answer.Value[2] == "1"))
             .OrderBy(port => string.CompareOrdinal(port.Node, self) <= 0)

@@ -3,7 +3,7 @@ using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>SET with its options, and the commands that are SET with some of them.</summary>
+/// <summary>SET with its options, and its variants such as SETNX, GETSET and MSET; also GETEX.</summary>
 internal static class AssignCommands
 {
     public static readonly RedisCommand[] All =
@@ -24,7 +24,7 @@ internal static class AssignCommands
         Edit("getex", -2, GetAndExpire),
     ];
 
-    /// <param name="replyOf">By whether the value was set; null: OK, or no value.</param>
+    /// <param name="replyOf">Builds the reply from whether the value was set. By default, OK or a null reply.</param>
     private static KeyStep Set(RedisCall call, Value value, Options options, Func<bool, RespReply>? replyOf = null)
     {
         replyOf ??= isSet => isSet ? RespReply.Ok : RespReply.Null;
@@ -64,7 +64,7 @@ internal static class AssignCommands
             ? SetAll(call, keys, 2, options)
             : throw CommandException.Syntax;
 
-    /// <param name="first">The argument that is the first key.</param>
+    /// <param name="first">The index of the argument that holds the first key.</param>
     private static RespReply SetAll(RedisCall call, KeyDraft[] keys, int first, Options options)
     {
         Value[] values = [.. keys.Select((_, i) => call.Value(first + 1 + (2 * i)))];
@@ -93,7 +93,9 @@ internal static class AssignCommands
 
     private static bool IsUnit(string word) => word is "EX" or "PX" or "EXAT" or "PXAT";
 
-    /// <summary>An option may be repeated, but excludes the others of its group.</summary>
+    /// <summary>
+    /// Returns an option, or throws if a different one of the same group came earlier. Repeating an option is allowed.
+    /// </summary>
     private static string OnlyOne(string? earlier, string word) =>
         earlier is null || earlier == word ? word : throw CommandException.Syntax;
 
@@ -101,6 +103,7 @@ internal static class AssignCommands
         ? ExpiryCommands.ExpiryOf(call, time, inSeconds: unit[0] == 'E', isDuration: unit.Length == 2)
         : throw ExpiryCommands.Invalid(call);
 
+    /// <summary>The parsed options of SET.</summary>
     /// <param name="If">NX or XX.</param>
     /// <param name="Comparison">IFEQ or IFNE, with <paramref name="Operand"/>. NX or XX may follow it.</param>
     private readonly record struct Options(

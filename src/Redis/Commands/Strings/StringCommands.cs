@@ -5,7 +5,7 @@ using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>Commands that read a string, or build on it.</summary>
+/// <summary>Commands that read a string or modify it in place, such as GET, APPEND and INCR.</summary>
 internal static class StringCommands
 {
     private const NumberStyles Float =
@@ -105,7 +105,9 @@ internal static class StringCommands
         return after.Length;
     }
 
-    /// <summary>The store adds by itself, so increments never compete.</summary>
+    /// <summary>
+    /// Implements INCR and its variants with the store's native increment, so concurrent increments do not conflict.
+    /// </summary>
     private static KeyStep Increment(RedisCall call, long by) =>
         new(key => SumOf(key.Increment(by)), Change.Increment(call.Node.Engine.Ids.Next(), by), SumOf);
 

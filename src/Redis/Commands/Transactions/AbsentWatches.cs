@@ -10,7 +10,7 @@ namespace OrleansKv.Redis.Commands;
 /// </summary>
 internal static class AbsentWatches
 {
-    /// <summary>Bounds the reads that delay a flush.</summary>
+    /// <summary>The most watched keys that are checked before a flush, since these reads delay it.</summary>
     private const int MaxKeys = 1024;
 
     /// <param name="caller">The caller of the flush, in database 0.</param>
@@ -22,13 +22,15 @@ internal static class AbsentWatches
         CommandException.Checked(await engine.ClearAsync(caller, 0, CancellationToken.None));
         foreach (var watcher in watchers)
         {
-            // A key may have been set between the check and the clear. That is harmless unless the watcher saw it.
+            // Skip a connection that ran a command meanwhile: it may have seen a value that was set between check and
+            // clear.
             if (watcher.Session != flush.Session && watcher.Session.IdleMark != watcher.IdleMark) continue;
             var next = watcher.Watched;
             foreach (var key in watcher.Absent)
             {
                 if (!before.TryGetValue(key, out var version) || version != next[key].Version) continue;
-                // Exactly one epoch later: a second clear was not checked, and must still count as a change.
+                // Expect exactly the next clear epoch: a second clear was not checked, and must still count as a
+                // change.
                 next = next.SetItem(key, next[key] with { Version = new(version.Epoch + 1, Revision: 0) });
             }
             watcher.Session.Transaction.Replace(watcher.Watched, next);

@@ -4,7 +4,7 @@ using static OrleansKv.Redis.Commands.RedisCommand;
 
 namespace OrleansKv.Redis.Commands;
 
-/// <summary>EVAL and its kin. A script works on the drafts of the keys that it declares.</summary>
+/// <summary>EVAL, EVALSHA and SCRIPT. A script runs on uncommitted copies of the keys that it declares.</summary>
 internal static class ScriptCommands
 {
     public static readonly RedisCommand[] All =
@@ -63,11 +63,12 @@ internal static class ScriptCommands
     }
 
     /// <summary>
-    /// What Redis would have carried out and this port does not stops the script: half of it must not be stored.
+    /// Runs the commands that a script calls. A command that Redis supports but this port refuses aborts the script, so
+    /// that no partial result is stored.
     /// </summary>
     private sealed class Host(RedisCall eval, bool mayWrite) : IScriptHost
     {
-        /// <summary>As in Redis, time stands still during a script.</summary>
+        /// <summary>The first reply to TIME, reused because in Redis time stands still during a script.</summary>
         private RespReply? _time;
 
         public Random NewRandom() => eval.Node.NewRandom();

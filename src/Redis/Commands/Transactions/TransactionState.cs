@@ -7,7 +7,7 @@ namespace OrleansKv.Redis.Commands;
 /// <param name="Since">The timestamp before that read.</param>
 internal readonly record struct WatchedKey(KeyVersion Version, long Since, bool IsAbsent);
 
-/// <summary>What an EXEC carries out.</summary>
+/// <summary>The queued commands and watched keys that an EXEC runs with.</summary>
 /// <param name="Bytes">The size of the requests.</param>
 internal sealed record QueuedCommands(List<RedisCall> Calls, ImmutableDictionary<Key, WatchedKey> Watched, long Bytes)
 {
@@ -22,7 +22,10 @@ internal sealed record QueuedCommands(List<RedisCall> Calls, ImmutableDictionary
 /// </summary>
 internal sealed class TransactionState(RedisNode node)
 {
-    /// <summary>The reader answers MULTI, DISCARD and UNWATCH itself, through <see cref="Take"/>.</summary>
+    /// <summary>
+    /// The transaction commands. The connection's read loop answers MULTI, DISCARD and UNWATCH itself, through
+    /// <see cref="Take"/>.
+    /// </summary>
     public static readonly RedisCommand[] Commands =
     [
         .. new[] { "multi", "discard", "unwatch" }
@@ -37,17 +40,19 @@ internal sealed class TransactionState(RedisNode node)
 
     private static readonly RespReply IsQueued = RespReply.Status("QUEUED");
 
-    /// <summary>Null outside of MULTI.</summary>
+    /// <summary>The commands queued since MULTI; null outside a transaction.</summary>
     private List<RedisCall>? _queued;
 
     private ImmutableDictionary<Key, WatchedKey> _watched = [];
     private int _watchedIn;
     private long _bytes;
 
-    /// <summary>A command was refused, so EXEC must not carry out the others.</summary>
+    /// <summary>Whether a command in the open MULTI was refused, so that EXEC must abort.</summary>
     private bool _isDoomed;
 
-    /// <summary>A WATCH has failed. A client may have sent its transaction before it reads that.</summary>
+    /// <summary>
+    /// Whether a WATCH has failed. EXEC must then abort, since the client may have sent it before reading the error.
+    /// </summary>
     private bool _isBlind;
 
     public ImmutableDictionary<Key, WatchedKey> Watched => Volatile.Read(ref _watched);
@@ -89,7 +94,8 @@ internal sealed class TransactionState(RedisNode node)
         if (_bytes + bytes > node.Limits.MaxBatchBytes)
             throw CommandException.NotSupported(
                 $"MULTI with more than {node.Limits.MaxBatchBytes} bytes of commands", "split the transaction");
-        // A client may stay in MULTI for as long as it likes, so such clients never get more than half of the memory.
+        // A client may stay in MULTI indefinitely, so large queues may grow only while half of the memory budget is
+        // free.
         if ((_bytes + bytes > EngineLimits.SentAtATime && node.Admission.IsScarce(isListing: false))
             || !node.Admission.TryTake(bytes))
             throw CommandException.Overloaded;
@@ -99,10 +105,10 @@ internal sealed class TransactionState(RedisNode node)
     }
 
     /// <summary>
-    /// Called for a request that did not start. The client has sent the rest of its transaction already, so even a
-    /// refused MULTI opens one, and a refused EXEC ends it: no part of it may be carried out by itself.
+    /// Updates the state after a request was refused. The client may already have sent the rest of its transaction, and
+    /// no part may run by itself. So even a refused MULTI opens a transaction, and a refused EXEC ends it.
     /// </summary>
-    /// <param name="call">Null if it is no command.</param>
+    /// <param name="call">The refused command; null if the request was not recognized as one.</param>
     public void Refused(RedisCall? call)
     {
         if (call?.Command.Name is "exec" or "discard") End();
@@ -122,7 +128,10 @@ internal sealed class TransactionState(RedisNode node)
         (_queued, _watched, _bytes, _isDoomed, _isBlind) = (null, [], 0, false, false);
     }
 
-    /// <summary>Redis would have carried out the command, and the others may rely on it, as a DEL on a COPY.</summary>
+    /// <summary>
+    /// The error that aborts a whole transaction because of an unsupported command. Redis would have run that command,
+    /// and the others may depend on it, as a DEL depends on an earlier COPY.
+    /// </summary>
     private static CommandException Aborted(CommandException refusal) =>
         new($"EXECABORT Transaction discarded because of: {refusal.Message}") { Refused = refusal.Refused };
 
@@ -146,7 +155,8 @@ internal sealed class TransactionState(RedisNode node)
             return call.Afford(RespReply.Array(replies));
         });
 
-        // After the grace, a key that is still unknown may have been written, deleted and erased.
+        // A key without a revision counts as changed once its WATCH is half the tombstone grace period old. After the
+        // full period, the key could have been written, deleted and erased without a trace.
         bool HasChanged((Key Key, KeyVersion Version) stored) => queued.Watched.TryGetValue(stored.Key, out var watched)
             && (watched.Version != stored.Version || (watched.Version.Revision == 0
                 && call.Node.Time.GetElapsedTime(watched.Since) >= call.Node.Engine.Grace / 2));
@@ -175,7 +185,8 @@ internal sealed class TransactionState(RedisNode node)
                 $"WATCH of more than {Limits.LargeTransactionKeys} keys", "split the transaction");
         var since = node.Time.GetTimestamp();
         _watchedIn = call.Session.Database;
-        // One by one: they need not be of one instant, and together they might be too large, or take locks.
+        // Read the keys separately. They need no common snapshot, and one combined read might be too large, or take
+        // locks.
         foreach (var some in keys.Chunk(RedisLimits.ParallelKeys))
             foreach (var (key, state) in some.Zip(await Task.WhenAll(some.Select(key => ReadAsync(call, key)))))
                 _watched = _watched.SetItem(key, new(state.Version, since, IsAbsent: state.Value is null));

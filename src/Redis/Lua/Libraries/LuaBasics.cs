@@ -38,7 +38,9 @@ internal static class LuaBasics
         ["xpcall"] = Returning(ProtectWithHandler),
     };
 
-    /// <summary>With the libraries. A run may change all of them without affecting any other.</summary>
+    /// <summary>
+    /// Creates the global table of one script run, with the standard libraries. Changes to them affect no other run.
+    /// </summary>
     public static LuaTable NewGlobals(Func<Random> newRandom)
     {
         var globals = Globals.Borrow();
@@ -77,7 +79,8 @@ internal static class LuaBasics
         if (lua.TryCall(status + 1)) return;
         lua[status] = false;
         if (lua[status + 1].Table is not { } error) return;
-        // The error of a command is a table. Redis replaces it with its text, and appends any other member 'err'.
+        // As in Redis, an error table whose 'err' is text is replaced by that text. Any other 'err' becomes an extra
+        // result.
         var text = lua.Get(error, "err");
         if (text.AsText() is not null) lua.Top--;
         lua.Push(text);

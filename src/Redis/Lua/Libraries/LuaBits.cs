@@ -7,7 +7,9 @@ namespace OrleansKv.Redis.Lua;
 /// <summary>The library 'bit', which works on signed integers of 32 bits.</summary>
 internal static class LuaBits
 {
-    /// <summary>Adding it rounds a number, and leaves the integer in the lowest bits of the sum.</summary>
+    /// <summary>
+    /// 2^52 + 2^51. Adding this to a double rounds it, and leaves the integer in the lowest bits of the sum.
+    /// </summary>
     private const double Shifter = 3L << 51;
 
     public static readonly LuaTable Library = new()

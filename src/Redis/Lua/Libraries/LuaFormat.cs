@@ -6,7 +6,9 @@ namespace OrleansKv.Redis.Lua;
 /// <summary>A directive of string.format, which follows printf of C.</summary>
 internal readonly partial record struct LuaFormat(string Flags, int Width, int? Precision, char Kind)
 {
-    /// <summary>Lua copies a string of this length as it is, even with zero bytes.</summary>
+    /// <summary>
+    /// The length from which %s without a precision copies a string unchanged, including zero bytes, as Lua does.
+    /// </summary>
     private const int LongText = 100;
 
     private bool IsAlternate => Flags.Contains('#');

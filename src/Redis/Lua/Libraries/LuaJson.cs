@@ -74,7 +74,8 @@ internal static class LuaJson
         foreach (var (key, _) in table.Pairs())
         {
             if (!key.IsNumber || key.Number < 1 || double.Floor(key.Number) != key.Number) return null;
-            // It overflows in Redis, and that is why a table with timestamps as its keys becomes an object.
+            // Mimic an integer overflow in Redis' cjson, which makes a table keyed by large timestamps encode as an
+            // object.
             if (key.Number > highest) highest = key.Number <= int.MaxValue ? (int)key.Number : int.MinValue;
             count++;
         }

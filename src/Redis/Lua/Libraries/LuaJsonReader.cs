@@ -21,7 +21,9 @@ internal sealed class LuaJsonReader(LuaCall call, string json)
     /// <summary>The position of the current token, or of the fault in it.</summary>
     private int _start;
 
-    /// <summary>Its name in an error, and its value unless it is a symbol or a fault.</summary>
+    /// <summary>
+    /// The current token: its name for error messages, and its value, which is nil for punctuation or invalid input.
+    /// </summary>
     private (string Name, LuaValue Value) _token;
 
     private ReadOnlySpan<char> Rest => json.AsSpan(_at);

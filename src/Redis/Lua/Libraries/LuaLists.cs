@@ -70,8 +70,8 @@ internal static class LuaLists
     }
 
     /// <summary>
-    /// With the median of three as the pivot. It is not stable, so it must compare and swap in the same order as Lua
-    /// does, or a script would store equal elements in another order than on Redis.
+    /// The algorithm of table.sort, with a median-of-three pivot. It is not stable, so it must compare and swap exactly
+    /// as Lua does, or equal elements would end up in a different order than on Redis.
     /// </summary>
     private sealed class Quicksort(LuaCall call)
     {

@@ -42,7 +42,7 @@ internal static class LuaMath
         ["tanh"] = Of(double.Tanh),
     };
 
-    /// <summary>Each run has its own sequence of random numbers.</summary>
+    /// <summary>Creates the math library for one script run, with its own random number generator.</summary>
     public static LuaTable NewLibrary(Func<Random> newRandom)
     {
         var (math, random) = (Library.Borrow(), new Rand48(newRandom));
@@ -52,7 +52,9 @@ internal static class LuaMath
 
     private static LuaValue Of(Func<double, double> function) => Function(call => function(call.Number(0)));
 
-    /// <summary>If both arguments are wrong, Redis names the second.</summary>
+    /// <summary>
+    /// Wraps a function of two numbers. The second argument is checked first, so that errors match those of Redis.
+    /// </summary>
     private static LuaValue Of(Func<double, double, double> function) =>
         Function(call => function(arg2: call.Number(1), arg1: call.Number(0)));
 

@@ -1,9 +1,10 @@
 namespace OrleansKv.Redis.Lua;
 
 /// <summary>
-/// A pattern of Lua on one text (reference manual 5.1, section 5.4.1). It backtracks, so each step is counted.
+/// Matches a Lua pattern against one string (reference manual 5.1, section 5.4.1). It backtracks, so each step is
+/// charged to the script's budget.
 /// </summary>
-/// <param name="isPlain">No character is special.</param>
+/// <param name="isPlain">Whether to search for the pattern as literal text.</param>
 internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool isPlain = false)
 {
     private const int NoMatch = -1;
@@ -32,7 +33,7 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
         return false;
     }
 
-    /// <param name="orWhole">A pattern without captures gives the whole match.</param>
+    /// <param name="orWhole">Whether to return the whole match if the pattern has no captures.</param>
     public LuaValue[] Captures(bool orWhole = true)
     {
         var captures = new LuaValue[int.Max(_captures.Count, orWhole ? 1 : 0)];
@@ -91,9 +92,9 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
 
     private void Step(int steps) => call.Budget.Spend(steps);
 
-    /// <param name="at">In the text.</param>
-    /// <param name="p">In the pattern.</param>
-    /// <returns>Where the match ends.</returns>
+    /// <param name="at">The current position in the text.</param>
+    /// <param name="p">The current position in the pattern.</param>
+    /// <returns>The position in the text at which the match ends, or NoMatch.</returns>
     private int Match(int at, int p)
     {
         while (at != NoMatch && p < pattern.Length)
@@ -184,7 +185,7 @@ internal sealed class LuaPattern(LuaCall call, string text, string pattern, bool
         return at < text.Length && IsIn(text[at], item);
     }
 
-    /// <summary>A character, a class or a set.</summary>
+    /// <summary>The pattern item at a position: a character, a class such as %d, or a set in brackets.</summary>
     private ReadOnlySpan<char> ItemAt(int p)
     {
         var rest = pattern.AsSpan(p);

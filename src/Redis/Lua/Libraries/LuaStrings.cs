@@ -32,7 +32,7 @@ internal static class LuaStrings
         ["upper"] = Map((text, i) => char.IsAscii(text[i]) ? char.ToUpperInvariant(text[i]) : text[i]),
     };
 
-    /// <summary>A negative position counts from the end.</summary>
+    /// <summary>Resolves a 1-based string position, where a negative one counts from the end.</summary>
     private static long Absolute(string text, long position) => position < 0 ? text.Length + position + 1 : position;
 
     private static ReadOnlySpan<char> Part(string text, long start, long end)

@@ -22,7 +22,7 @@ internal readonly struct LuaCall(LuaMachine lua, int first, LuaName? name)
     /// <param name="body">Pushes any number of results.</param>
     public static LuaValue Returning(Action<LuaCall> body) => new Native(body);
 
-    /// <summary>A function that Redis has and this port lacks.</summary>
+    /// <summary>A stub for a function that Redis has and this port lacks. Calling it aborts the script.</summary>
     public static LuaValue Missing(string what) => Returning(_ => throw NotSupported(what));
 
     public static CommandException NotSupported(string what) =>
@@ -49,7 +49,7 @@ internal readonly struct LuaCall(LuaMachine lua, int first, LuaName? name)
     public long Long(int index, long? otherwise = null) =>
         !Has(index) && otherwise is { } given ? given : LuaNumbers.Truncate(Number(index));
 
-    /// <summary>The lowest 32 bits, as in Lua 5.1.</summary>
+    /// <summary>Reads an argument as an integer, keeping the lowest 32 bits as Lua 5.1 does.</summary>
     public int Integer(int index, int? otherwise = null) => (int)Long(index, otherwise);
 
     public LuaTable Table(int index) => this[index].Table ?? throw Expected(index, "table");

@@ -12,7 +12,10 @@ internal sealed class LuaCensus
 
     private const int StringBytes = 24;
 
-    /// <summary>A shorter string counts wherever it occurs: remembering it would take as much memory.</summary>
+    /// <summary>
+    /// The length from which a shared string is counted only once. Tracking a shorter one would cost as much memory as
+    /// the string itself.
+    /// </summary>
     private const int SharedLength = 16;
 
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
@@ -28,7 +31,7 @@ internal sealed class LuaCensus
         return census._bytes;
     }
 
-    /// <summary>Counts the place of a value, and the value itself unless it was counted before.</summary>
+    /// <summary>Counts the reference to a value, and the value itself unless it was counted before.</summary>
     public void Add(LuaValue value)
     {
         _bytes += ValueBytes;

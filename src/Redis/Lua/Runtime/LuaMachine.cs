@@ -8,7 +8,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     private const int DeepestCalls = 1000;
     private const int LargestStack = 65_536;
 
-    /// <summary>An exception takes as long as so many steps.</summary>
+    /// <summary>The steps charged for a caught error, which reflect the cost of a .NET exception.</summary>
     private const int ErrorSteps = 2000;
 
     /// <summary>For each call, the line of its caller, and the tail calls that have replaced it since.</summary>
@@ -26,7 +26,10 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     /// <summary>The number of values on the stack.</summary>
     public int Top { get; set; }
 
-    /// <summary>Set before anything that may fail or call. It is zero within a library function.</summary>
+    /// <summary>
+    /// The current source line, for error messages; zero in a library function. Set before anything that may fail or
+    /// call.
+    /// </summary>
     public int Line { get; set; }
 
     /// <summary>The frame of the innermost function that is written in Lua.</summary>
@@ -40,7 +43,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
 
     public static string Position(int line) => line > 0 ? $"user_script:{line}: " : "";
 
-    /// <summary>Valid until the next push.</summary>
+    /// <summary>The stack from an index to the top. The span is valid only until the next push.</summary>
     public Span<LuaValue> From(int index) => _stack.AsSpan(index, Top - index);
 
     public void Push(LuaValue value)
@@ -57,14 +60,16 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     /// <summary>Pushes copies of values that are on the stack.</summary>
     public void Repeat(int first, int count) => Push(_stack.AsSpan(first, count));
 
-    /// <summary>Drops values, or adds nil.</summary>
+    /// <summary>Sets the height of the stack, by dropping values or padding with nil.</summary>
     public void Adjust(int top)
     {
         while (Top < top) Push(LuaValue.Nil);
         Top = top;
     }
 
-    /// <summary>Moves the topmost values down.</summary>
+    /// <summary>
+    /// Moves the values from one index up to the top down to a lower index, dropping those in between.
+    /// </summary>
     public void Lower(int from, int to)
     {
         while (from < Top) _stack[to++] = _stack[from++];
@@ -93,7 +98,9 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
         Line = line;
     }
 
-    /// <summary>Like <see cref="Call"/>, but an error takes the place of the results.</summary>
+    /// <summary>
+    /// Like <see cref="Call"/>, but on a Lua error returns false, and leaves the error value instead of the results.
+    /// </summary>
     public bool TryCall(int at)
     {
         var (frame, line, calls) = (_frame, Line, _calls.Count);
@@ -143,7 +150,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     public void NoteTailCall() => _calls[^1] = (_calls[^1].Line, _calls[^1].TailCalls + 1);
 
     /// <param name="level">1 is the caller of the running function, 2 its caller, and so on.</param>
-    /// <returns>Zero if it is not known.</returns>
+    /// <returns>The source line at that level of the call stack; zero if it is not known.</returns>
     public int LineAt(int level)
     {
         for (var i = _calls.Count - 1; i >= 0 && level > 0; i--)
@@ -169,7 +176,7 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
 }
 
 /// <summary>Where a running function finds its variables.</summary>
-/// <param name="Locals">The index of the first on the stack.</param>
+/// <param name="Locals">The stack index of the first local variable.</param>
 /// <param name="Temporaries">The index after the last local, where the top is between statements.</param>
 /// <param name="Varargs">The number of extra arguments, which are just below the locals.</param>
 internal readonly record struct LuaFrame(int Locals, int Temporaries, int Varargs, StrongBox<LuaValue>[] Upvalues);

@@ -14,7 +14,9 @@ internal static class LuaNumbers
     private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789");
     private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdefABCDEF");
 
-    /// <summary>A number that does not fit becomes the lowest integer.</summary>
+    /// <summary>
+    /// Converts to an integer as a C cast does on x86-64: a number out of range becomes long.MinValue.
+    /// </summary>
     public static long Truncate(double number) => double.Abs(number) < long.MaxValue ? (long)number : long.MinValue;
 
     public static string Print(double number) => double.IsInteger(number) && double.Abs(number) is > 0 and < 1e14

@@ -20,7 +20,7 @@ internal static class LuaOperators
         _ => -left,
     };
 
-    /// <returns>Null if the operands do not allow it.</returns>
+    /// <returns>The result; null if an operand is not numeric and neither has a metamethod for the operator.</returns>
     public static LuaValue? Compute(this LuaMachine lua, char symbol, LuaValue left, LuaValue right) =>
         left.AsNumber() is { } one && right.AsNumber() is { } other
             ? Compute(symbol, one, other)

@@ -3,7 +3,7 @@ using System.Numerics;
 namespace OrleansKv.Redis.Lua;
 
 /// <summary>
-/// A table without its metamethods: an array for the keys 1 to n, and a scatter table for the others, whose chains
+/// A Lua table with raw access: an array for the keys 1 to n, and a hash table for the others, whose collision chains
 /// run through its own slots.
 /// </summary>
 /// <remarks>
@@ -18,17 +18,24 @@ internal sealed class LuaTable : LuaObject
     private LuaValue[] _array = [];
     private Slot[] _slots = [];
 
-    /// <summary>All slots from here on have been used.</summary>
+    /// <summary>
+    /// Where the downward search for a free hash slot continues. All slots from this index on have been used.
+    /// </summary>
     private int _used;
 
-    /// <summary>The slots belong to another table, and are copied before the first change.</summary>
+    /// <summary>
+    /// Whether the hash slots are shared with another table, and must be copied before the first write.
+    /// </summary>
     private bool _isBorrowed;
 
     public LuaTable(int items = 0, int fields = 0) => Resize(items, fields);
 
     public LuaTable? Metatable { get; set; }
 
-    /// <summary>An index with a value that is followed by nil. Among several, the layout decides.</summary>
+    /// <summary>
+    /// The result of Lua's # operator: an index whose value is followed by nil. If there are several, the layout
+    /// decides.
+    /// </summary>
     public int Length
     {
         get
@@ -45,7 +52,9 @@ internal sealed class LuaTable : LuaObject
         }
     }
 
-    /// <param name="key">To be set, it must be neither nil nor NaN. Even setting nil gives it a slot.</param>
+    /// <param name="key">
+    /// The key. For a write it must be neither nil nor NaN, and it gets a slot even if the value is nil.
+    /// </param>
     public LuaValue this[LuaValue key]
     {
         get => IsInArray(key) ? _array[(int)key.Number - 1]
@@ -54,7 +63,7 @@ internal sealed class LuaTable : LuaObject
         set => Place(key) = value;
     }
 
-    /// <summary>With the layout that adding the items one by one would give it.</summary>
+    /// <summary>Creates a list with the same internal layout as if its items had been added one by one.</summary>
     public static LuaTable ListOf(ReadOnlySpan<LuaValue> items)
     {
         var isDense = true;
@@ -64,7 +73,9 @@ internal sealed class LuaTable : LuaObject
         return list;
     }
 
-    /// <summary>A copy of a table that never changes again, such as a library.</summary>
+    /// <summary>
+    /// Makes a copy-on-write copy. This table must never change afterward, which holds for the shared libraries.
+    /// </summary>
     public LuaTable Borrow() => new() { _array = [.. _array], _slots = _slots, _used = _used, _isBorrowed = true };
 
     /// <summary>Stores the items of a constructor, nil included, in the array.</summary>
@@ -155,7 +166,7 @@ internal sealed class LuaTable : LuaObject
         return ref Place(key);
     }
 
-    /// <returns>None if no slot is free.</returns>
+    /// <returns>The hash slot given to the new key, or None if the table is full.</returns>
     private int Add(LuaValue key)
     {
         if (_slots.Length == 0) return None;
@@ -178,7 +189,10 @@ internal sealed class LuaTable : LuaObject
         }
     }
 
-    /// <summary>The array gets the largest power of two that the keys fill more than half.</summary>
+    /// <summary>
+    /// Rehashes the table for a new key. The array's size becomes the largest power of two that would be more than half
+    /// full.
+    /// </summary>
     private void MakeRoom(LuaValue added)
     {
         Span<int> byBits = stackalloc int[ArrayBits + 1];
@@ -207,7 +221,10 @@ internal sealed class LuaTable : LuaObject
                 this[slots[i].Key] = slots[i].Value;
     }
 
-    /// <summary>A key that is set to nil stays in its chain, so that a traversal can continue from it.</summary>
+    /// <summary>
+    /// An entry of the hash part. A key that is set to nil stays in its chain, so that a traversal can continue from
+    /// it.
+    /// </summary>
     private struct Slot(LuaValue key, LuaValue value, int next)
     {
         public readonly LuaValue Key = key;

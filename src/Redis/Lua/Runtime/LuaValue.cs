@@ -19,7 +19,7 @@ internal readonly struct LuaValue
     /// <summary>A string, a table or a function; for other types, a tag.</summary>
     public object? Reference { get; }
 
-    /// <summary>A string keeps its hash here, or zero if that has not been computed.</summary>
+    /// <summary>The value of a number. For a string, its cached hash, or zero if that has not been computed.</summary>
     public double Number { get; }
 
     public bool IsNil => Reference is null;
@@ -59,7 +59,7 @@ internal readonly struct LuaValue
 
     public static byte[] BytesOf(string text) => Encoding.Latin1.GetBytes(text);
 
-    /// <summary>Where Redis passes a string to a function of C, the string ends at its first zero byte.</summary>
+    /// <summary>Cuts a string at its first zero byte, as happens wherever Redis passes it to a C function.</summary>
     public static string UpToZero(string text) => text.IndexOf('\0') is >= 0 and var end ? text[..end] : text;
 
     /// <returns>Null unless it is a string or a number.</returns>
@@ -96,7 +96,10 @@ internal abstract class LuaObject
     private static long _lastAddress;
     private long _address;
 
-    /// <summary>Unique, unlike a hash code: scripts use the result of tostring as a key.</summary>
+    /// <summary>
+    /// The made-up address that tostring shows. It is unique, unlike a hash code, because scripts use that text as a
+    /// key.
+    /// </summary>
     public long Address
     {
         get
@@ -106,7 +109,7 @@ internal abstract class LuaObject
         }
     }
 
-    /// <summary>Adds the values that it refers to.</summary>
+    /// <summary>Counts the memory of the values that this object references.</summary>
     public virtual void AddContents(LuaCensus census)
     {
     }
@@ -114,9 +117,9 @@ internal abstract class LuaObject
 
 internal abstract class LuaFunction : LuaObject
 {
-    /// <param name="first">Its arguments are on the stack from here to the top.</param>
-    /// <param name="name">What the caller has called it.</param>
-    /// <returns>Where its results begin; they end at the top.</returns>
+    /// <param name="first">The stack index of the first argument. The others follow, up to the top.</param>
+    /// <param name="name">The name under which the function was called, for error messages.</param>
+    /// <returns>The stack index of the first result. The others follow, up to the top.</returns>
     public abstract int Run(LuaMachine lua, int first, LuaName? name);
 }
 

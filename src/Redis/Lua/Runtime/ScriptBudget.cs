@@ -3,13 +3,16 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Lua;
 
-/// <summary>What the scripts of one command, transaction or run may use together. They run on one thread.</summary>
+/// <summary>
+/// Enforces the limits on steps, memory and time that all scripts of one commit share. They must run on one thread,
+/// whose allocations are measured.
+/// </summary>
 /// <remarks>It stops a script with a <see cref="CommandException"/>, which no pcall catches.</remarks>
 internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
 {
     /// <summary>
-    /// Steps between two checks. Every recursion takes a step, and so many levels fit into the stack that the runtime
-    /// guarantees after a check.
+    /// The most steps between two checks of the limits. Every recursion takes a step, and this many levels fit into the
+    /// stack space that the runtime guarantees after a check.
     /// </summary>
     private const int LongestStride = 32;
 
@@ -21,28 +24,34 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
     private long _steps;
     private long _nextCheck;
 
-    /// <summary>What the thread had allocated at the beginning, and what was found to be garbage since.</summary>
+    /// <summary>
+    /// The thread's allocated bytes that do not count: those from before the start, and those found to be garbage.
+    /// </summary>
     private long _excused = GC.GetAllocatedBytesForCurrentThread();
 
-    /// <summary>Memory that no census finds: earlier replies, and the arguments of commands.</summary>
+    /// <summary>
+    /// The bytes in use outside the script's Lua values: earlier replies, and the arguments of commands.
+    /// </summary>
     private long _outside;
 
-    /// <summary>What the last census found.</summary>
+    /// <summary>The bytes of reachable Lua values at the last count.</summary>
     private long _reachable;
 
     /// <summary>
-    /// Adds the roots of the running script to a census. Null between scripts, and for a quick one: then garbage
-    /// counts.
+    /// Supplies the running script's roots for a count of reachable memory. Null between scripts and under the quick
+    /// limits; garbage then counts as used.
     /// </summary>
     private Action<LuaCensus>? _roots;
 
     private long Bytes => GC.GetAllocatedBytesForCurrentThread() - _excused;
 
-    /// <summary>A script begins. Only what it can reach from these roots counts toward the full limit.</summary>
+    /// <summary>
+    /// Starts accounting for a script. Under the full limits, Lua values count only while reachable from these roots.
+    /// </summary>
     public void Begin(Action<LuaCensus> roots) =>
         (_outside, _reachable, _roots) = (Bytes, 0, limits == ScriptLimits.Quick ? null : roots);
 
-    /// <summary>A script has ended, and all its values except the result are garbage.</summary>
+    /// <summary>Ends accounting for a script. Under the full limits, only its result still counts.</summary>
     public void End(LuaValue result)
     {
         if (_roots is not null) Recount(census => census.Add(result));
@@ -57,7 +66,9 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
         if ((_steps += steps) >= _nextCheck) Check(0);
     }
 
-    /// <summary>Takes a step, before a string of this length is built.</summary>
+    /// <summary>
+    /// Charges one step before a string is built and, if it is large, checks that it fits the memory limit.
+    /// </summary>
     public void Reserve(long characters)
     {
         if (++_steps >= _nextCheck || characters > EngineLimits.SmallValue) Check(characters * sizeof(char));
@@ -84,7 +95,8 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
         if (Bytes + wanted < _outside + _reachable + (limits.Bytes / 8)) return _outside + _reachable <= limits.Bytes;
         Recount(_roots);
         if (_outside + _reachable + wanted > limits.Bytes) return false;
-        // A census misses the drafts, and what calls in progress hold, such as the left operands of a deep recursion.
+        // Check the real heap too. The count misses uncommitted keys, and values that calls in progress hold, such as
+        // the left operands in a deep recursion.
         if (HasGrown()) GC.Collect();
         return !HasGrown();
 
@@ -103,14 +115,20 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
             "EVAL", $"the script {what}, so it was stopped and changed nothing: do less in one script");
 }
 
-/// <param name="Steps">Operators, calls and blocks, and as much work in the libraries.</param>
-/// <param name="Bytes">In use. For a quick script, garbage counts too.</param>
+/// <summary>The limits on a script's work, memory and running time.</summary>
+/// <param name="Steps">The most steps: operators, calls and blocks, or equivalent work in the libraries.</param>
+/// <param name="Bytes">The most memory in use. Under the quick limits, garbage counts too.</param>
 internal sealed record ScriptLimits(long Steps, long Bytes, TimeSpan Time)
 {
-    /// <summary>Any number of scripts may use this much at a time: it delays other work by milliseconds.</summary>
+    /// <summary>
+    /// The limits of a script's first attempt. They are low enough for any number of scripts to run concurrently.
+    /// </summary>
     public static readonly ScriptLimits Quick = new(200_000, 8 << 20, TimeSpan.FromMilliseconds(50));
 
-    /// <summary>A script that needs more begins again with this, one at a time on a node.</summary>
-    /// <remarks>Others abort a transaction that holds its locks for a second.</remarks>
+    /// <summary>
+    /// The limits under which a script is restarted if it exceeds the quick ones. A node runs one such script at a
+    /// time.
+    /// </summary>
+    /// <remarks>The time is below one second, after which others may abort a transaction that holds locks.</remarks>
     public static readonly ScriptLimits Full = new(20_000_000, 64 << 20, TimeSpan.FromMilliseconds(800));
 }

@@ -5,7 +5,9 @@ namespace OrleansKv.Redis.Lua;
 /// <summary>A compiled function. It does not change after parsing, so all runs share it.</summary>
 /// <param name="Slots">The most locals that it has at a time.</param>
 /// <param name="Arg">The local 'arg' of a function with "...".</param>
-/// <param name="FillsArg">The body never uses "...", so 'arg' is a table of the extra arguments, and not nil.</param>
+/// <param name="FillsArg">
+/// Whether 'arg' gets a table of the extra arguments. It does if the body never uses "..."; otherwise it is nil.
+/// </param>
 internal sealed record LuaCode(LuaLocal[] Parameters, LuaStatement Body, int Slots, LuaLocal? Arg, bool FillsArg);
 
 /// <summary>A local variable. If a closure captures it, its slot holds a box with the value.</summary>
@@ -26,7 +28,10 @@ internal sealed class LuaLocal(string name, int slot) : LuaExpression.Variable
         else Declare(lua, value);
     }
 
-    /// <summary>Each execution of a declaration makes a new variable.</summary>
+    /// <summary>
+    /// Initializes the local. A captured one gets a new box, since each execution of a declaration creates a new
+    /// variable.
+    /// </summary>
     public void Declare(LuaMachine lua, LuaValue value) =>
         lua[lua.Frame.Locals + slot] = IsCaptured ? LuaValue.Of(new StrongBox<LuaValue>(value)) : value;
 }

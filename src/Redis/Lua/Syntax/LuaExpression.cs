@@ -19,7 +19,8 @@ internal abstract class LuaExpression
     }
 
     /// <summary>
-    /// Lua reads a local operand only when it applies the operator: in 'n + f()', after f may have changed n.
+    /// Reads an operand again if it is a local. Lua reads a local only when it applies the operator, so in 'n + f()' it
+    /// sees a change that f made to n.
     /// </summary>
     public LuaValue Refresh(LuaMachine lua, LuaValue earlier) => this is LuaLocal ? Evaluate(lua) : earlier;
 
@@ -205,7 +206,8 @@ internal abstract class LuaExpression
 
         public override void PushAll(LuaMachine lua) => lua.Call(Prepare(lua), Callee);
 
-        /// <returns>Where it has pushed the function, below the arguments.</returns>
+        /// <summary>Pushes the function and its arguments, without calling it.</summary>
+        /// <returns>The stack index of the function.</returns>
         public int Prepare(LuaMachine lua)
         {
             lua.Budget.Spend();
@@ -230,7 +232,10 @@ internal abstract class LuaExpression
         }
     }
 
-    /// <summary>The sizes and the order of the stores are those of Lua 5.1: see <see cref="LuaTable"/>.</summary>
+    /// <summary>
+    /// A table constructor, "{...}". It sizes and fills the table exactly as Lua 5.1 does, because scripts can observe
+    /// the layout: see <see cref="LuaTable"/>.
+    /// </summary>
     internal sealed class Constructor((LuaExpression? Key, LuaExpression Value, int Line)[] fields) : LuaExpression
     {
         private const int ItemsAtATime = 50;
@@ -262,7 +267,7 @@ internal abstract class LuaExpression
             return table;
         }
 
-        /// <summary>Up to four significant bits.</summary>
+        /// <summary>Rounds a size up to four significant bits, as Lua's encoding of table sizes does.</summary>
         private static int Rounded(int count) => count < 16 ? count : 2 * Rounded((count + 1) / 2);
     }
 }

@@ -4,8 +4,8 @@ using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Lua;
 
-/// <param name="Kind">A keyword, a symbol, or one of the constants.</param>
-/// <param name="Line">Where it ends.</param>
+/// <param name="Kind">The keyword or symbol itself, or one of the constants Name, Literal and End.</param>
+/// <param name="Line">The line on which the token ends.</param>
 internal readonly record struct LuaToken(string Kind, string Text, int Line, LuaValue Value)
 {
     public const string Name = "<name>";
@@ -33,7 +33,9 @@ internal sealed class LuaLexer(string source)
     /// <summary>The line of the token that was consumed last.</summary>
     public int LastLine { get; private set; }
 
-    /// <summary>In bytes, by the lexer and its parser: an upper bound for the size of the syntax tree.</summary>
+    /// <summary>
+    /// The bytes that the lexer and its parser have allocated: an upper bound for the size of the syntax tree.
+    /// </summary>
     public long Allocated => GC.GetAllocatedBytesForCurrentThread() - _allocatedBefore;
 
     private ReadOnlySpan<char> Rest => source.AsSpan(_at);
@@ -124,7 +126,7 @@ internal sealed class LuaLexer(string source)
         return LuaNumbers.Parse(source[_start.._at]) ?? throw Error("malformed number", source[_start.._at]);
     }
 
-    /// <returns>Null unless a long bracket opens here.</returns>
+    /// <returns>The contents of the [[long string]] that starts here; null if none does.</returns>
     private string? LongString(string what)
     {
         if (Rest is not ['[', .. var inner] || inner.TrimStart('=') is not ['[', ..]) return null;
@@ -151,7 +153,10 @@ internal sealed class LuaLexer(string source)
         }
     }
 
-    /// <summary>A character without a special meaning stands for itself, even x.</summary>
+    /// <summary>
+    /// Reads the escape after a backslash. An unknown one stands for its character, including x: Lua 5.1 has no hex
+    /// escapes.
+    /// </summary>
     private char Escaped()
     {
         if (SkipLineEnd()) return '\n';

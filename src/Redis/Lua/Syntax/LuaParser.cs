@@ -32,7 +32,7 @@ internal sealed class LuaParser
 
     private bool EndsBlock => Kind is "end" or "else" or "elseif" or "until" or LuaToken.End;
 
-    /// <exception cref="LuaException">It is not Lua.</exception>
+    /// <exception cref="LuaException">The source has a syntax error, or is too complex.</exception>
     public static (LuaClosure Code, long Bytes) Parse(string source)
     {
         var parser = new LuaParser(source);
@@ -81,7 +81,9 @@ internal sealed class LuaParser
         return node;
     }
 
-    /// <summary>Its locals stay visible, for the condition of a repeat.</summary>
+    /// <summary>
+    /// Parses a block without closing its scope, because the condition of a repeat can still see its locals.
+    /// </summary>
     private Block Statements()
     {
         Descend();
@@ -203,7 +205,7 @@ internal sealed class LuaParser
 
     private LuaExpression Expression() => Above(0);
 
-    /// <summary>An expression whose operators all have a higher precedence.</summary>
+    /// <summary>Parses an expression, up to the first operator whose precedence is not above the given one.</summary>
     private LuaExpression Above(int lowest)
     {
         Descend();

@@ -12,7 +12,7 @@ internal sealed class LuaScope(LuaScope? outer, LuaLexer tokens)
     private readonly List<Variable> _captured = [];
     private readonly Dictionary<string, Upvalue> _upvalues = [];
 
-    /// <summary>The names of all locals so far, which spare most searches of the list.</summary>
+    /// <summary>The names of all locals declared so far, so that most lookups need not search the list.</summary>
     private readonly HashSet<string> _declared = [];
 
     private readonly List<Constant> _zeros = [];
@@ -64,13 +64,16 @@ internal sealed class LuaScope(LuaScope? outer, LuaLexer tokens)
         return constant;
     }
 
-    /// <summary>Computes an operator on two numerals where Lua's compiler does: see <see cref="End"/>.</summary>
+    /// <summary>
+    /// Folds arithmetic on two constants, or returns null where Lua's compiler would not. This affects the sign of zero
+    /// constants: see <see cref="End"/>.
+    /// </summary>
     public Constant? Fold(char symbol, LuaExpression left, LuaExpression right)
     {
         if (left is not Constant { Value.IsNumber: true } one) return null;
         if (one.Value.Is(0))
         {
-            // A numeral on the left becomes a constant only after the right operand.
+            // Move this zero to the end: Lua adds a left operand to its constants only after the right one.
             _zeros.RemoveAt(_zeros.LastIndexOf(one));
             _zeros.Add(one);
         }

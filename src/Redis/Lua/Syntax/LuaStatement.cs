@@ -2,15 +2,18 @@ using static OrleansKv.Redis.Lua.LuaExpression;
 
 namespace OrleansKv.Redis.Lua;
 
-/// <summary>Why a statement does not continue with the next. A goto has a label; the others have a keyword.</summary>
+/// <summary>
+/// A transfer of control out of a statement: break, return, tail call or goto. The label is the goto's target, or else
+/// the keyword.
+/// </summary>
 internal sealed class LuaJump(string label)
 {
     public static readonly LuaJump Break = new("break");
 
-    /// <summary>The results are on the stack.</summary>
+    /// <summary>A return, whose results are on the stack.</summary>
     public static readonly LuaJump Return = new("return");
 
-    /// <summary>A closure and its arguments are on the stack.</summary>
+    /// <summary>A tail call, whose closure and arguments are on the stack.</summary>
     public static readonly LuaJump TailCall = new("return");
 
     public string Label => label;
@@ -23,14 +26,14 @@ internal abstract class LuaStatement
 {
     public abstract LuaJump? Run(LuaMachine lua);
 
-    /// <summary>Takes the values from the stack.</summary>
+    /// <summary>Pops values from the stack into new locals. Missing values are nil.</summary>
     private static void Declare(LuaMachine lua, LuaLocal[] locals, int first)
     {
         for (var i = 0; i < locals.Length; i++) locals[i].Declare(lua, first + i < lua.Top ? lua[first + i] : default);
         lua.Top = first;
     }
 
-    /// <param name="labels">The index of the statement after each.</param>
+    /// <param name="labels">Maps each goto label to the index of the statement after it.</param>
     internal sealed class Block(LuaStatement[] statements, Dictionary<string, int>? labels = null) : LuaStatement
     {
         public override LuaJump? Run(LuaMachine lua)
@@ -67,7 +70,9 @@ internal abstract class LuaStatement
         }
     }
 
-    /// <summary>Without locals, it is a call whose results are dropped.</summary>
+    /// <summary>
+    /// A declaration of locals. With no locals, it represents a call statement, whose results are dropped.
+    /// </summary>
     internal sealed class Declaration(LuaLocal[] locals, LuaExpression[] values) : LuaStatement
     {
         public override LuaJump? Run(LuaMachine lua)
@@ -78,7 +83,9 @@ internal abstract class LuaStatement
         }
     }
 
-    /// <summary>Evaluates everything from left to right, and then assigns from right to left.</summary>
+    /// <summary>
+    /// An assignment. It evaluates all expressions from left to right, and then assigns from right to left.
+    /// </summary>
     internal sealed class Assignment(LuaExpression[] targets, LuaExpression[] values, int line) : LuaStatement
     {
         private readonly Variable? _only = targets is [Variable only] && values.Length == 1 ? only : null;
@@ -120,7 +127,7 @@ internal abstract class LuaStatement
         }
     }
 
-    /// <summary>A loop with either while or until.</summary>
+    /// <summary>A while loop, or a repeat-until loop.</summary>
     internal sealed class Loop(LuaExpression? condition, Block body, LuaExpression? until) : LuaStatement
     {
         public override LuaJump? Run(LuaMachine lua)
@@ -141,7 +148,7 @@ internal abstract class LuaStatement
             var by = range.Length > 2 ? range[2].Evaluate(lua) : 1;
             lua.Line = line;
             var (start, limit, step) = (Number(from, "initial value"), Number(to, "limit"), Number(by, "step"));
-            // Lua begins one step early, which can round the first value.
+            // Lua subtracts the step and adds it back, which can round the first value.
             for (var i = start - step + step; step > 0 ? i <= limit : i >= limit; i += step)
             {
                 counter.Declare(lua, i);
