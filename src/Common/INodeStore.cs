@@ -25,7 +25,9 @@ public interface INodeStore : IKeyValueStore
     IHistoryStore? Histories => null;
 
     /// <summary>Runs a strictly serializable transaction.</summary>
-    /// <param name="deadline">The time by this node's clock at which to give up, or none.</param>
+    /// <param name="deadline">
+    /// The time by this node's clock at which to give up, or none. The operation timeout applies in any case.
+    /// </param>
     /// <returns>
     /// Committed without a value if the plan's last decision took effect. Committed with a value, the stored result, if
     /// an earlier request with this id did. TooLong if a limit is exceeded; otherwise the same failures as a change.

@@ -71,8 +71,9 @@ internal sealed class LocalNode(
     });
 
     /// <summary>
-    /// Whether to ignore the content of a node's hello, because it is neither listed nor a voter. That applies only
-    /// while this node reaches a majority with other voters: otherwise its own list of voters may be outdated.
+    /// Whether to answer a node's hello but ignore its content, because the node is neither listed nor a voter, as
+    /// after its removal. That applies only while this node reaches a majority with other voters: otherwise its own
+    /// list of voters may be outdated.
     /// </summary>
     private bool IsStranger(NodeId node) => !voters.Listed.Contains(node) && !voters.IsOfCluster(node)
         && voters.Quorum.Members.Count > 1 && health.HasMajority;

@@ -194,8 +194,8 @@ public interface IAcceptorStore : IRows, IDisposable
     bool IsKnownToHaveValue(Key key) => false;
 
     /// <summary>
-    /// An upper bound on the revisions of all erased rows and of every row that a backup includes; null until
-    /// <see cref="CountKeys"/> has counted them. Any thread.
+    /// An upper bound on the revision floor, which covers erased rows, and on the revision of every row that a backup
+    /// includes; null until <see cref="CountKeys"/> has counted them. Any thread.
     /// </summary>
     long? HighestRevision => null;
 

@@ -7,7 +7,8 @@ namespace OrleansKv.Storage;
 public interface IRows
 {
     /// <summary>
-    /// The state that applies to all keys, such as the clear epoch and the highest erased ballot and revision.
+    /// The state that applies to all keys as of the last commit, such as the clear epoch and the lower bounds for the
+    /// ballots and revisions of absent keys.
     /// </summary>
     ReplicaState State { get; }
 

@@ -9,8 +9,8 @@ namespace OrleansKv.Storage;
 public readonly record struct StoreStart(Guid Id, long Recovered);
 
 /// <summary>
-/// The recent times that a disk's store was opened. A peer that remembers an earlier start can tell from them whether
-/// the disk has been rolled back since, and so has forgotten votes (rules R37 to R41).
+/// The recent starts of a disk, one for each opening of its store. A peer that remembers an earlier start can tell from
+/// them whether the disk has been rolled back since, and so has forgotten votes (rules R37 to R41).
 /// </summary>
 /// <param name="Boot">The number of the newest start, at least 1.</param>
 /// <param name="Newest">

@@ -51,8 +51,8 @@ public abstract record BackupItem
     /// <summary>The end of a page of a backup of one instant. It is never in a file.</summary>
     /// <param name="Cursor">Where to continue; null: this is the last page.</param>
     /// <param name="HighestRevision">
-    /// The highest revision of all rows of the page, including deleted ones, and of the rows that the replicas have
-    /// erased. A restore continues above it (rule R85).
+    /// The highest revision of all rows of the page, including deleted ones, and of the replicas' revision floors,
+    /// which cover erased rows and earlier restores. A restore continues above it (rule R85).
     /// </param>
     /// <param name="Disputed">Keys of the page on which the snapshots disagreed.</param>
     public sealed record SnapshotEnd(string? Cursor, long HighestRevision, long Disputed) : BackupItem;

@@ -83,7 +83,7 @@ public sealed class BackupReader : IDisposable
             totals = totals.With(entry);
             yield return entry;
         }
-        // The header's highest revision also covers deleted keys, so it may exceed every revision in the file.
+        // The header's highest revision may cover deleted keys too, and so exceed every revision in the file.
         if (totals.Keys != Header.Totals.Keys || totals.HighestRevision > Header.Totals.HighestRevision)
             throw new BadBackupException(Name, "it does not hold what its header says");
     }

@@ -107,7 +107,8 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     public bool Deletes { get; init; }
 
     /// <summary>
-    /// Whether the operation makes the value longer, so that the node's limit on its length must be checked.
+    /// Whether the operation makes the value longer. If so, <see cref="Change.By"/> carries the node's limit on its
+    /// length.
     /// </summary>
     public bool Grows { get; init; }
 

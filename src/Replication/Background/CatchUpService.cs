@@ -118,11 +118,12 @@ internal sealed class CatchUpService(
     /// disk until the new one answers a ping. A pull up to its last change would skip changes that the new disk has yet
     /// to make (rule R141).
     /// </summary>
-    private PeerStatus? StatusOf(PeerLink link, Guid disk) =>
-        link.Status is { } status && voters.Seen.Of(link.Node) is { } shown
-        && shown.Disk == disk && status.LastChange <= shown.Seen
-            ? status
-            : null;
+    private PeerStatus? StatusOf(PeerLink link, Guid disk)
+    {
+        if (link.Status is not { } status || voters.Seen.Of(link.Node) is not { } shown) return null;
+        var isReachedByDisk = shown.Disk == disk && status.LastChange <= shown.Seen;
+        return isReachedByDisk ? status : null;
+    }
 
     /// <summary>
     /// Whether catch-up may pull from this peer now. A new disk is filled from one peer at a time: old voters first,
@@ -148,8 +149,8 @@ internal sealed class CatchUpService(
 
     /// <summary>
     /// Whether catch-up from a peer begins with a copy in key order, which it does if either disk joined after the
-    /// cluster was formed. A voter with a full disk follows the changes instead, where it can skip values to reach the
-    /// deletions.
+    /// cluster was formed. The founding voters have followed each other's changes from the first. A voter with a full
+    /// disk follows the changes instead, where it can skip values to reach the deletions.
     /// </summary>
     private bool BeginsSorted(PeerLink peer) => peer.IsConnected
         && voters.Configuration is { } known

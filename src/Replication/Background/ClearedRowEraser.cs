@@ -50,9 +50,18 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
         return false;
     }
 
-    private async Task<bool> EraseAsync(Key key, long epoch) =>
-        store.IsKnownToHaveValue(key)
-        || store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
-        || await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster)
-            is Reply.Acceptance;
+    /// <summary>Erases the key's row at this replica if its entry is from before the last clear.</summary>
+    /// <returns>False if the erasure must be tried again.</returns>
+    private async Task<bool> EraseAsync(Key key, long epoch)
+    {
+        if (store.IsKnownToHaveValue(key)) return true;
+        if (store.Read(key) is not { Entry: { } entry } row) return true;
+
+        // Only a cleared entry may be erased without asking the other voters. A current tombstone may still hide an
+        // older value at one of them (rules R28 and R29).
+        var isCleared = entry.Epoch < ClearEpochs.Of(key, epoch);
+        if (!isCleared) return true;
+        var reply = await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
+        return reply is Reply.Acceptance;
+    }
 }

@@ -75,8 +75,8 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     }
 
     /// <summary>
-    /// Whether all voters are reachable and have caught up since the last outage. A voter that is behind lacks
-    /// tombstones, and erasing others would raise its ballot floor so that it refused them.
+    /// Whether all voters are reachable, and those with disk space have caught up since the last outage. A voter that
+    /// is behind lacks tombstones, and erasing others would raise its ballot floor so that it refused them.
     /// </summary>
     private async Task<bool> AreVotersReadyAsync()
     {

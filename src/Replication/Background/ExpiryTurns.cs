@@ -46,7 +46,8 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     }
 
     /// <summary>
-    /// Records how many milliseconds after its expiry the delete of a key began or ended. Thread-safe.
+    /// Marks this node as overloaded if it is late with a key for which it comes first. Called when a delete begins or
+    /// ends, with the milliseconds since the key's expiry. Thread-safe.
     /// </summary>
     public void NoteLateness(Key key, long lateness)
     {

@@ -80,10 +80,16 @@ internal sealed class KeyComparison(Key key)
             pair => pair.Second.Node, pair => pair.First.Copy == pair.Second.Copy);
         return isUnchanged[newest.Node] && before.Any(copy =>
             isUnchanged[copy.Node]
-            && copy.Copy.Accepted < newest.Copy.Accepted
-            && (copy.Copy.HasValue || newest.Copy.HasValue) // a tombstone may be erased here first (rule R28)
+            && IsOutdated(copy.Copy, newest.Copy)
             && copy.Examined.GetValueOrDefault(newest.Node) >= newest.Copy.Change);
     }
+
+    /// <summary>
+    /// Whether a copy is older than the newest one. That does not count if neither has a value, because one replica may
+    /// erase a tombstone before another (rule R28).
+    /// </summary>
+    private static bool IsOutdated(StoredCopy copy, StoredCopy newest) =>
+        copy.Accepted < newest.Accepted && (copy.HasValue || newest.HasValue);
 
     /// <summary>
     /// Finds the replicas that disagree with the majority. Finds none if the majority may only be behind: a newer entry

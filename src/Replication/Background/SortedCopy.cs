@@ -53,7 +53,8 @@ internal sealed class SortedCopy(
             var own = HandoverScan.Heads(replica.Store, request).Of;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Heads theirs) return null;
             if (request.MayCoverAll && theirs.Of != own) continue;
-            if (_began is null && !theirs.IsSorted && !(theirs.Of == own && own.Last is null)) return 0;
+            var isEqualToTheEnd = theirs.Of == own && own.Last is null;
+            if (_began is null && !theirs.IsSorted && !isEqualToTheEnd) return 0;
 
             // Keep the number from the first page. A later change may be to a key that the pass has already left
             // behind, and must still be pulled (rule R117).

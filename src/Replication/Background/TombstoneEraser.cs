@@ -52,7 +52,8 @@ internal sealed class TombstoneEraser(ClusterContext cluster, QuorumOperations s
             var held = Array.ConvertAll(voters, voter => voter.Held[index].Accepted);
             // An absent row does not count, whatever its floor. Its replica may have missed both the value and the
             // delete, and may still store a late copy of the value.
-            if (held.All(ballot => ballot == row.Accepted)) agreed.Add(row);
+            var isHeldByAll = held.All(ballot => ballot == row.Accepted);
+            if (isHeldByAll) agreed.Add(row);
             // A higher ballot means that the key is in use again, and catch-up replaces the tombstone here.
             else if (held.Max() <= row.Accepted) lacking.Add(row);
         }

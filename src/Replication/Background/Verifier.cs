@@ -26,7 +26,8 @@ internal sealed class Verifier(
     internal static readonly TimeSpan FirstPause = TimeSpan.FromMinutes(20);
 
     /// <summary>
-    /// The delay after a comparison that was incomplete or could not begin, and the minimum between any two.
+    /// The delay after a comparison that was incomplete or could not begin, and the minimum between two background
+    /// comparisons.
     /// </summary>
     internal static readonly TimeSpan ShortPause = TimeSpan.FromHours(1);
 

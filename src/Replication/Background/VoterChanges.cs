@@ -100,7 +100,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
 
             // Only the stored configuration proves that this disk accepted the invitation, and so was empty. Old rows
             // could bring back keys whose tombstones have been erased (rule R73).
-            if (answer.DiskId != disk.DiskId || answer.IsLost || !mine.Equals(answer.Configuration))
+            var hasAccepted = answer.DiskId == disk.DiskId && !answer.IsLost && mine.Equals(answer.Configuration);
+            if (!hasAccepted)
                 return $"{disk.Node} is not ready to be added: it must reach a majority of {mine.Current}, and have an"
                     + " empty data folder of its own.";
         }

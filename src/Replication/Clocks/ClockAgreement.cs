@@ -20,8 +20,8 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     private long? _disputedSince;
 
     /// <summary>
-    /// A cached upper bound of the store's time. Stored times that are not ahead of it, which is nearly all, need no
-    /// new clock reading.
+    /// The upper bound from a recent reading of the store's time. Stored times that are not ahead of it, which is
+    /// nearly all, need no new clock reading.
     /// </summary>
     private long _recent;
 

@@ -68,8 +68,8 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     /// <summary>Decides what this node must do about a peer's hello.</summary>
     /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
     /// <param name="iServe">
-    /// Whether this node has reached a majority since it started. If so, and the two are in different clusters, the
-    /// peer must stop instead of this node.
+    /// Whether this node has reached a majority since it started. If so, it does not stop for a peer of another
+    /// cluster.
     /// </param>
     public FormationStep On(Hello theirs, ClusterConfiguration? mine, bool iServe)
     {
@@ -170,8 +170,11 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     {
         if (other.ClusterId != mine.ClusterId)
         {
+            // Only a serving cluster with the same list of nodes shows that this folder is the wrong one. Otherwise a
+            // stray node could stop the nodes of a healthy cluster.
+            var isInWrongCluster = !iServe && theirs.IsServing && theirs.Configured == _configured;
             return Wrong(
-                iServe || !theirs.IsServing || theirs.Configured != _configured,
+                ignore: !isInWrongCluster,
                 $"the data folder belongs to cluster {mine.ClusterId:N}, but {theirs.Node} serves cluster"
                 + $" {other.ClusterId:N}: start it with its own cluster, or give this node its own folder");
         }

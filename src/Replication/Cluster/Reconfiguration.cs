@@ -60,7 +60,8 @@ internal static class Reconfiguration
         var lost = change.Replace.Where(
             node => survey.Met.TryGetValue(node, out var met) && !mine.HasMember(node, met.DiskId));
         if (isSame && lost.IsEmpty) return (new(mine.Target), null);
-        if (isSame && mine.Current == mine.Target && change.Replace == mine.NewDisks)
+        var repeatsReplacement = isSame && mine.Current == mine.Target && change.Replace == mine.NewDisks;
+        if (repeatsReplacement)
             return lost.ToArray().Select(node => ProblemOfDisk(mine, node, survey)).Max() is var (problem, _)
                 ? (begun with { Refusal = problem }, null)
                 : (begun, mine.Cancel());

@@ -31,7 +31,10 @@ internal sealed class SeenDisks
     /// <summary>What is known of the peer's disk; null if it was never met.</summary>
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
 
-    /// <summary>Whether this node has recorded the given disk and its newest start for the peer.</summary>
+    /// <summary>
+    /// Whether this node has recorded the given disk and its newest start for the peer. The record is on disk, unless
+    /// this node has no vote.
+    /// </summary>
     public bool IsKnown(NodeId peer, Guid disk, StartHistory starts) =>
         Find(peer) is { IsStored: true } entry && entry.Value.Disk == disk
         && entry.Value.Boot == starts.Boot && entry.Value.Start == starts.Current.Id;

@@ -319,7 +319,11 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private void Compare(NodeId peer, PeerStart seen)
     {
         var mine = _replica.Store.Identity;
-        if (NoVoteReason is not null || seen.Node != _options.Node || seen.Disk != mine.DiskId) return;
+        if (NoVoteReason is not null) return;
+
+        // The peer may remember the disk that this one has replaced, whose starts say nothing about this one.
+        var isAboutThisDisk = seen.Node == _options.Node && seen.Disk == mine.DiskId;
+        if (!isAboutThisDisk) return;
         if (mine.Starts.Contradicts(seen) is not { } reason) return;
         var loss = $"its disk went backward: {peer} remembers that {reason}. The data folder was restored from an"
             + " older copy, was copied, or has lost its newest changes. Stop the node, move the folder away, start it"
@@ -348,7 +352,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private void Learn(ClusterConfiguration other)
     {
         var known = _known?.ConfigurationEpoch ?? 0;
-        if (other.ConfigurationEpoch < known || (_configuration is { } mine && !MayFollow(mine, other))) return;
+        if (other.ConfigurationEpoch < known) return;
+        var isImplausible = _configuration is { } mine && !MayFollow(mine, other);
+        if (isImplausible) return;
         if (other.ConfigurationEpoch > known && known > 0) Volatile.Write(ref _switchedAt, _time.GetTimestamp());
         _known = other;
     }
@@ -453,8 +459,11 @@ internal sealed class Voters : ILocalIdentity, INodeState
                 batch.Progress.AddRange(RestoredDisks.Progress(_replica.Store, configuration));
                 batch.Configuration = configuration;
                 batch.Loss = loss ?? batch.Loss;
-                if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges
-                    && (!isMember || configuration is { IsJoint: true, IsOfOlderProgram: false }))
+
+                // Older releases do not understand such a configuration. Raising the feature level in the same commit
+                // makes them refuse this disk (rule R59).
+                var needsNewerFormat = !isMember || configuration is { IsJoint: true, IsOfOlderProgram: false };
+                if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges && needsNewerFormat)
                     batch.Level = DiskLevels.VoterChanges;
                 Seen.AddAllTo(batch);
             }).ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);

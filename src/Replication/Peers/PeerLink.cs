@@ -213,8 +213,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
             if (_stream is not { } stream || _pending.Count >= Limits.PeerQueue) return false;
             // The peer answers in the stream's configuration. If the request is for another one, its reply would count
             // toward a majority of the wrong voters (rule R45).
-            if (request.IsOfConfiguration && request.ConfigurationEpoch != stream.Identity.ConfigurationEpoch)
-                return false;
+            var isForOtherVoters =
+                request.IsOfConfiguration && request.ConfigurationEpoch != stream.Identity.ConfigurationEpoch;
+            if (isForOtherVoters) return false;
             try
             {
                 if (!stream.TryAdd(++_nextId, request, PeerRequestCodec.Write)) return false;

@@ -177,8 +177,8 @@ public sealed class Replica : IDisposable
 
     /// <summary>Lets a callback add data to the next commit. The callback runs on the writer thread.</summary>
     /// <returns>
-    /// Completes when the commit is on disk; fails with an IOException when the addition was not and will not be
-    /// stored.
+    /// Completes when the commit is on disk. Fails with an IOException if the queue is full, the replica has stopped,
+    /// or the commit fails. In the last case the data may still be on disk after a restart.
     /// </returns>
     public Task AmendAsync(Action<StoreBatch> amend)
     {
@@ -465,8 +465,7 @@ public sealed class Replica : IDisposable
 
             // Listings skip runs of deleted keys. They would miss the new value unless its key leaves its run before
             // the commit (rule R64).
-            if (request is Request.Accept m && step.Row?.Entry is { IsVacant: false } && !row.HasValueIn(m.Epoch))
-                Runs.Storing(m.Key);
+            if (request is Request.Accept m && MayGainValue(row, step.Row, m.Epoch)) Runs.Storing(m.Key);
 
             // An entry keeps only its latest operation ids. Remember the older ones, so that a late retry can still get
             // its first result (rule R70).
@@ -524,6 +523,10 @@ public sealed class Replica : IDisposable
         if (_store.Room != DiskRoom.Ample || DroppedIds.IsBusy(accept.Entry)) return null;
         return accept.Replaces.IsNone ? accept.Ballot.Previous() : accept.Replaces;
     }
+
+    /// <summary>Whether a key without an unlocked value gets an entry that listings must examine.</summary>
+    private static bool MayGainValue(Register? before, Register? after, long epoch) =>
+        after?.Entry is { IsVacant: false } && !before.HasValueIn(epoch);
 
     private static bool IsUnchanged(Register? a, Register? b) =>
         a?.Promised == b?.Promised && a?.Accepted == b?.Accepted && ReferenceEquals(a?.Entry, b?.Entry);

@@ -26,7 +26,8 @@ internal readonly record struct ReplicaWork(
     public int ProvenSince { get; init; }
 
     /// <summary>
-    /// A callback that the writer runs when a row has been fetched; null for work that goes into a commit.
+    /// A callback that the writer runs when the fetch of a row has ended, even in failure; null for work that goes into
+    /// a commit.
     /// </summary>
     public Action? Notice { get; init; }
 

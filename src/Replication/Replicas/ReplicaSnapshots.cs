@@ -36,7 +36,9 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     public string? Take(PeerRequest.Cut cut)
     {
         if (replica.TryRead(store => store.Snapshot()) is not { } snapshot) return $"{replica.Node} has stopped.";
-        var isCurrent = snapshot.ConfigurationEpoch == cut.ConfigurationEpoch; // rule R81
+
+        // Snapshots from different configurations need not form a majority of either, and could miss a write (R81).
+        var isCurrent = snapshot.ConfigurationEpoch == cut.ConfigurationEpoch;
         lock (_gate)
             if (isCurrent && Count < MaxKept && _kept.TryAdd(cut.Id, new(snapshot, replica.Requests)))
                 return null;

@@ -121,7 +121,8 @@ internal sealed class BallotFingerprints(int slots)
 
     /// <summary>The bucket to which a key hashes.</summary>
     /// <param name="tag">
-    /// A hash byte that identifies the key within its bucket. Never 0, which marks an empty slot.
+    /// A hash byte of the key. A bucket holds each tag at most once, so keys with the same tag displace each other.
+    /// Never 0, which marks an empty slot.
     /// </param>
     private Span<Slot> BucketOf(Key key, out byte tag)
     {

@@ -73,7 +73,11 @@ internal sealed class KeySummary(string folder, Guid disk)
     public LiveKeys Load(RocksDatabase database, CommittedState started)
     {
         var (commits, change, keys) = Read(started) ?? (-1, 0, new(isComplete: true));
-        if ((commits, change) == (started.Commits - 1, started.LastChange) && !keys.IsStale(started.Count)) return keys;
+
+        // The file may be used as it is only if this start's own commit is the only one since. Otherwise its filter
+        // could lack a tombstone, and that key would be listed as having a value.
+        var isUpToDate = commits == started.Commits - 1 && change == started.LastChange;
+        if (isUpToDate && !keys.IsStale(started.Count)) return keys;
         try
         {
             var rows = Math.Min(started.Count, started.LastChange - change);

@@ -15,7 +15,8 @@ internal sealed class LiveKeys(bool isComplete)
     private const int Page = 500;
 
     /// <summary>
-    /// The most erased rows tolerated in the filter of valueless keys. This many cost 3% of the keys a needless read.
+    /// The most stale rows, which no longer exist, that are tolerated in the filter of valueless keys. This many cost
+    /// 3% of the keys a needless read.
     /// </summary>
     internal const int MaxStale = 1 << 17;
 
@@ -134,7 +135,13 @@ internal sealed class LiveKeys(bool isComplete)
     /// </summary>
     public bool IsKnownToHaveValue(Key key, long erasures)
     {
-        lock (_lock) return IsComplete && erasures == _erasures && _totals.Cleared == 0 && Slot(key) == 0;
+        lock (_lock)
+        {
+            // Rows that are not counted yet, were just erased, or hold a cleared value are missing from the filter, and
+            // would pass for live values.
+            var isFilterConclusive = IsComplete && erasures == _erasures && _totals.Cleared == 0;
+            return isFilterConclusive && Slot(key) == 0;
+        }
     }
 
     /// <summary>

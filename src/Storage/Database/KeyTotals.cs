@@ -7,7 +7,8 @@ namespace OrleansKv.Storage;
 /// <summary>Sums and maxima over all rows of a store. The maxima do not fall when a row is removed.</summary>
 /// <param name="Epoch">The clear epoch.</param>
 /// <param name="HighestRevision">
-/// The highest revision of all erased rows, and of the rows that a backup includes.
+/// The highest revision of the rows that a backup includes, or the revision floor if that is higher. The floor covers
+/// erased rows, and a restore raises it too.
 /// </param>
 /// <param name="Count">Keys that have a value, without system keys.</param>
 /// <param name="OfApplications">Keys of applications that have a value.</param>

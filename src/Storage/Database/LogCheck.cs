@@ -44,8 +44,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Copies the write-ahead logs for a recovery, and resets each record type that would make RocksDB hang. If only
-    /// that byte was corrupted, the record is valid again; otherwise RocksDB skips it.
+    /// Copies the write-ahead logs for a recovery, and resets each record type that would make RocksDB hang. If the
+    /// record is in one piece and only that byte was corrupted, it is valid again; otherwise RocksDB skips it.
     /// </summary>
     /// <returns>The new folder of the copies; null when the logs can be read where they are.</returns>
     /// <exception cref="StoreException">There is no room for the copies.</exception>

@@ -344,7 +344,8 @@ public sealed class RocksStore : IAcceptorStore
         _isDisposed = true;
         _summary.Settle();
         // After a failure the statistics may not match the disk, and the next start would trust them.
-        if (!_isBroken && Loss is null && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
+        var isIntact = !_isBroken && Loss is null;
+        if (isIntact && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
         _reclaimer.Dispose();
         _writer.Dispose();
         _database.Dispose();
