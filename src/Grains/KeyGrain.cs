@@ -70,8 +70,8 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     }
 
     /// <summary>
-    /// Reads the key for a client. Like any request, the call goes through the engine, which calls back into this grain
-    /// if this node owns the key.
+    /// Serves a client's call. Like any request, it goes through the engine, which may call back into this grain if
+    /// this node owns the key.
     /// </summary>
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
         ClientCalls.GetAsync(engine, Home.Key.Text, cancellationToken);

@@ -20,7 +20,8 @@ internal sealed class StoreEnd(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How long a node's port must refuse connections before the node counts as gone. This allows for a restart.
+    /// How long a node's port must refuse connections before the node counts as gone, unless it is known to have left.
+    /// This allows for a restart after a crash.
     /// </summary>
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(10);
 

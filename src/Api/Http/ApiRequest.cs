@@ -20,7 +20,7 @@ internal sealed record ApiRequest(HttpContext Context, Route Route, string Path,
     public TimeSpan AgeNow(TimeSpan sent, TimeProvider time) =>
         sent == TimeSpan.Zero ? sent : sent + time.GetElapsedTime(Arrived);
 
-    /// <inheritdoc cref="AgeNow"/>
+    /// <summary>Returns the retry data with its age updated by <see cref="AgeNow"/>.</summary>
     public Idempotency? Aged(Idempotency? sent, TimeProvider time) =>
         sent is { } given ? given with { Age = AgeNow(given.Age, time) } : null;
 }

@@ -67,7 +67,8 @@ public static class EngineLimits
     public static readonly TimeSpan ListWait = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How long an edit or a push may wait before no further attempt is made. Clients commonly give up after 5 s.
+    /// How long an edit, a push or a long script may wait before no further attempt is made, and how long the commands
+    /// of a Redis transaction may run. Clients commonly give up after 5 s.
     /// </summary>
     public static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(2.5);
 }

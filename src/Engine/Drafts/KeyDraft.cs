@@ -56,8 +56,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public Value? String => Is(ValueKind.String) ? _value : null;
 
     /// <summary>
-    /// The fields and values of the key's hash, encoded by <see cref="CollectionJson"/>. Call <see cref="Altered"/>
-    /// after a change.
+    /// The key's value as this type of collection, with its strings encoded by <see cref="CollectionJson"/>. Call
+    /// <see cref="Altered"/> after a change.
     /// </summary>
     public OrderedDictionary<string, string> Hash => Collection(ValueKind.Hash, CollectionJson.ReadHash);
 
@@ -119,7 +119,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public WriteResult Increment(long by) =>
         Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
 
-    /// <inheritdoc cref="Increment"/>
+    /// <summary>Appends to the key's string value.</summary>
+    /// <inheritdoc cref="Increment" path="/returns"/>
     public WriteResult Append(Value end)
     {
         var asBytes = caller.Rules.IgnoresMediaTypes;

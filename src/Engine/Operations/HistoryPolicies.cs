@@ -45,7 +45,10 @@ public static class HistoryPolicies
     /// <summary>
     /// Ends the policy of exactly this prefix. The histories that no other policy covers are then removed.
     /// </summary>
-    /// <returns>Committed once the policy has ended; ConditionFailed if there was no such policy.</returns>
+    /// <returns>
+    /// Committed once the policy has ended; ConditionFailed if there was no such policy. Other failures are as for
+    /// setting one.
+    /// </returns>
     public static async ValueTask<Result<WriteResult>> EndPolicyAsync(
         this StoreEngine engine, Caller caller, string prefix, CancellationToken cancellation)
     {

@@ -3,8 +3,8 @@ using OrleansKv.Backups;
 namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
-/// Selects the backups to keep: the newest ones, the last point-in-time snapshot, and the last before a clear or a mass
-/// delete.
+/// Selects the backups to keep: the newest ones, the last nonempty point-in-time snapshot, the last before the latest
+/// clear, and any with at least twice as many keys as every later one, as before a mass delete.
 /// </summary>
 internal static class BackupRetention
 {

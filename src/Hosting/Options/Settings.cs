@@ -68,7 +68,7 @@ public sealed class Settings
     /// </summary>
     public string Where(string name) => this[name]?.Where ?? name;
 
-    /// <returns>The section's given options as a JSON object; null if there are none.</returns>
+    /// <returns>The section's given options; null if there are none.</returns>
     internal JsonObject? Section(string name)
     {
         var prefix = name + ".";

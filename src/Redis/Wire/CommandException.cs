@@ -5,7 +5,10 @@ namespace OrleansKv.Redis.Wire;
 /// <summary>What an error means for the command, and so whether it may be sent again.</summary>
 internal enum ErrorKind : byte
 {
-    /// <summary>A definite answer: success, or an error in the command itself that a retry would not fix.</summary>
+    /// <summary>
+    /// A definite answer: success, or an error in the command itself that a retry would not fix. Such an error changes
+    /// nothing, but a script keeps what it wrote before raising it.
+    /// </summary>
     Final,
 
     /// <summary>Nothing was changed, and the same command may succeed soon.</summary>

@@ -177,7 +177,10 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     }
 
     /// <summary>Runs the command on the scope's uncommitted copies of its keys.</summary>
-    /// <returns>The reply, which may be an error. It is valid only once those copies are committed.</returns>
+    /// <returns>
+    /// The reply, which is valid only once those copies are committed. An error leaves them unchanged, except for what
+    /// a script wrote before it raised the error.
+    /// </returns>
     public RespReply Apply(DraftScope scope)
     {
         try

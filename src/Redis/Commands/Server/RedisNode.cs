@@ -31,8 +31,8 @@ internal sealed class RedisNode(
     RedisClients clients, RefusedCommands refused, ILoggerFactory logs)
 {
     /// <summary>
-    /// How the engine treats Redis clients: a burst waits for room instead of being refused, expired keys are hidden,
-    /// and media types are ignored.
+    /// How the engine treats Redis clients: the node's size limits apply, a burst waits briefly for room before it is
+    /// refused, expired keys are hidden, and media types are ignored.
     /// </summary>
     public static readonly DoorRules Rules =
         new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
