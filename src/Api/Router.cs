@@ -72,7 +72,8 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var (address, method) = (context.Connection.RemoteIpAddress, context.Request.Method);
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         return engine.Audit.Record(
-            caller, (log, holder) => Log.Requested(log, holder, address, method, target), route.ComesInRuns);
+            caller, (log, holder) => Log.Requested(log, holder, address, method, target),
+            route.ComesInRuns ? route.Path : null);
     }
 
     private static bool MayChange(HttpRequest request) => request.Method is "PUT" or "DELETE" or "POST";

@@ -37,6 +37,17 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
+    public async Task A_run_hides_neither_another_holder_nor_another_action()
+    {
+        var other = Admin with { Grant = Grant.Everything("another") };
+        foreach (var caller in new[] { Admin, other, Admin, other })
+            await new RestoreRun(_engine, caller, new("id")).RunAsync([], default);
+        await _engine.RaiseFloorAsync(Admin, 1, null, default);
+        string[] lines = ["a door: restore", "another: restore", "a door: raise the revision floor"];
+        Assert.Equal(lines.Select(line => $"Requested by {line}"), _log.Audit);
+    }
+
+    [Fact]
     public async Task Forbidden_requests_are_not_logged()
     {
         await AdministerAsync(new(new("a writer", Role.Write, []), DoorRules.Default));

@@ -13,23 +13,25 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
 
     private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
 
-    private long _runRecorded;
+    /// <summary>When each recent run of requests was last logged. Also the lock for itself.</summary>
+    private readonly Dictionary<(string Holder, string? Application, string Action), long> _runs = [];
 
     /// <summary>Logs the request, unless it is logged already or will be refused for lack of the role.</summary>
     /// <param name="write">Writes the line, given the holder of the grant.</param>
-    /// <param name="comesInRuns">
-    /// True if one action sends thousands of such requests; only one a minute is then logged.
+    /// <param name="run">
+    /// The name of the action, if it sends thousands of such requests. Only one a minute is then logged for each
+    /// holder, application and action.
     /// </param>
     /// <returns>The caller, marked if the request is logged. Use it for the rest of this request only.</returns>
-    public Caller Record(Caller caller, Action<ILogger, string> write, bool comesInRuns = false)
+    public Caller Record(Caller caller, Action<ILogger, string> write, string? run = null)
     {
         if (caller.IsAudited || caller.Lacks(Role.Admin) is not null) return caller;
-        if (!comesInRuns || IsNewRun()) write(log, caller.Grant.Holder);
+        if (run is null || IsNewRun(caller, run)) write(log, caller.Grant.Holder);
         return caller with { IsAudited = true };
     }
 
     internal void Record(Caller caller, string action, bool comesInRuns = false) =>
-        Record(caller, (to, holder) => Log.Requested(to, holder, action), comesInRuns);
+        Record(caller, (to, holder) => Log.Requested(to, holder, action), comesInRuns ? action : null);
 
     /// <summary>
     /// Logs a range delete, which needs no admin but can remove as much as a clear. Keys are escaped, because they may
@@ -48,10 +50,14 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     internal static string Describe(Caller caller, string name, string keys) =>
         $" {name}={Uri.EscapeDataString(keys)}" + (caller.Application is { } owner ? $" application={owner}" : "");
 
-    private bool IsNewRun()
+    private bool IsNewRun(Caller caller, string action)
     {
-        var (now, last) = (time.GetTimestamp(), Interlocked.Read(ref _runRecorded));
-        if (last != 0 && time.GetElapsedTime(last, now) < RunPause) return false;
-        return Interlocked.CompareExchange(ref _runRecorded, now, last) == last;
+        lock (_runs)
+        {
+            foreach (var (run, loggedAt) in _runs)
+                if (time.GetElapsedTime(loggedAt) >= RunPause)
+                    _runs.Remove(run);
+            return _runs.TryAdd((caller.Grant.Holder, caller.Application, action), time.GetTimestamp());
+        }
     }
 }
