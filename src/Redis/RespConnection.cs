@@ -170,7 +170,7 @@ internal sealed class RespConnection : IDisposable
         catch (CommandException e)
         {
             Reserve(0);
-            _session.Transaction.Refused(call);
+            _session.Transaction.Refused(call, request.RefusedName);
             _session.NoteOutcome(call, e.Reply);
             _pipeline.Answer(e.Reply);
             // Close after a refused SELECT, or the commands already sent after it would run in the wrong database.

@@ -182,6 +182,22 @@ public sealed class TransactionTests : RespTest
     }
 
     [Fact]
+    public async Task A_transaction_whose_watch_was_dropped_for_lack_of_memory_is_not_carried_out()
+    {
+        var node = await StartAsync(_store, _time);
+        var client = await ConnectAsync(node);
+        node.Admission.Take(Limits.MaxRequestBytes);
+        await client.SendAsync("*2\r\n$5\r\nWATCH\r\n$200\r\n");
+        await Poll.UntilAsync("its name is kept", () => node.Admission.Bytes > Limits.MaxRequestBytes);
+        await client.SendAsync(new string('k', 199));
+        await Poll.UntilAsync("it is dropped", () => node.Admission.Bytes == Limits.MaxRequestBytes);
+        node.Admission.Return(Limits.MaxRequestBytes);
+        Assert.Matches(
+            @"^-TRYAGAIN .* \| -EXECABORT .* WATCH has failed\. \| :0$",
+            await client.AskAsync("k", "MULTI", "SET k v", "EXEC", "EXISTS k"));
+    }
+
+    [Fact]
     public async Task A_node_can_refuse_all_that_it_would_split_except_deleting_from_a_full_disk()
     {
         RefusesOversize = true;

@@ -8,8 +8,9 @@ namespace OrleansKv.Redis.Wire;
 /// <param name="Size">The memory that it holds, in bytes.</param>
 /// <param name="Refusal">Why it was skipped; the next request can be read.</param>
 /// <param name="IsInline">It came as a plain line.</param>
+/// <param name="RefusedName">The command name of a refused request, if it had arrived.</param>
 internal readonly record struct RespRequest(
-    byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false);
+    byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false, byte[]? RefusedName = null);
 
 /// <summary>A protocol error. The rest of the stream cannot be parsed, so the connection must be closed.</summary>
 internal sealed class RespException(string problem) : Exception($"ERR Protocol error: {problem}");
@@ -39,6 +40,7 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
 
     private List<byte[]> _arguments = [];
     private CommandException? _refusal;
+    private byte[]? _refusedName;
     private int _missing;
     private int _bulk = NoBulk;
     private long _size;
@@ -53,7 +55,11 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
     public long Holds(long unconsumed) => _refusal is null && _bulk != NoBulk ? _size + unconsumed : _size;
 
     /// <summary>Drops the unfinished request: its rest is skipped as it arrives.</summary>
-    public void Refuse(CommandException why) => (_refusal, _arguments, _size) = (_refusal ?? why, [], 0);
+    public void Refuse(CommandException why)
+    {
+        if (_arguments is [{ Length: <= RedisLimits.NameBytes } name, ..]) _refusedName = name;
+        (_refusal, _arguments, _size) = (_refusal ?? why, [], 0);
+    }
 
     /// <param name="input">Is advanced past what was consumed, also if no request is complete.</param>
     /// <exception cref="RespException">The input is not RESP.</exception>
@@ -92,8 +98,8 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
         for (; _missing > 0; _missing--)
             if ((_bulk == NoBulk && !TryReadLength(ref reader)) || !TryReadBulk(ref reader))
                 return false;
-        request = new([.. _arguments], _size, _refusal);
-        (_refusal, _size) = (null, 0);
+        request = new([.. _arguments], _size, _refusal, RefusedName: _refusedName);
+        (_refusal, _refusedName, _size) = (null, null, 0);
         if (_arguments.Count > AnonymousArguments) _arguments = [];
         else _arguments.Clear();
         return true;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using OrleansKv.Redis.Wire;
 
 namespace OrleansKv.Redis.Commands;
@@ -109,12 +110,13 @@ internal sealed class TransactionState(RedisNode node)
     /// no part may run by itself. So even a refused MULTI opens a transaction, and a refused EXEC ends it.
     /// </summary>
     /// <param name="call">The refused command; null if the request was not recognized as one.</param>
-    public void Refused(RedisCall? call)
+    /// <param name="droppedName">The command name of a request that the parser dropped; otherwise empty.</param>
+    public void Refused(RedisCall? call, ReadOnlySpan<byte> droppedName)
     {
         if (call?.Command.Name is "exec" or "discard") End();
         else if (call is { Command.Name: "multi", Session.IsAnonymous: false, Session.OnlyListens: false })
             _queued ??= [];
-        else if (call?.Command.Name is "watch") _isBlind = true;
+        else if (call?.Command.Name is "watch" || Ascii.EqualsIgnoreCase(droppedName, "watch"u8)) _isBlind = true;
         _isDoomed = _queued is not null;
     }
 
