@@ -19,7 +19,7 @@ internal static class Program
     }
 }
 
-/// <summary>From arguments to an exit code.</summary>
+/// <summary>Parses the command line, runs the command, and turns its failures into messages and exit codes.</summary>
 internal static class App
 {
     // "@file" is a value read from a file, not a response file with more arguments.
@@ -82,13 +82,13 @@ internal static class App
         }
     }
 
-    // The full help would bury the one line that says what is wrong.
+    // Describes a parse error briefly. The full help would bury the one line that says what is wrong.
     private static string Misuse(ParseResult parsed)
     {
         var named = parsed.CommandResult.Command;
         if (named is RootCommand && parsed.UnmatchedTokens is [[not '-', ..] word, ..])
             return $"'{word}' is not a command: {Suggestion(named, parsed.UnmatchedTokens)}.";
-        // The rest of a connection string that lacks its quotes.
+        // This is probably the rest of an unquoted connection string, whose password must not be printed.
         if (parsed.UnmatchedTokens.Any(token => token.Contains("password=", StringComparison.OrdinalIgnoreCase))
             && parsed.Tokens.Any(token => token.Value == "--membership"))
             return Clusters.MembershipArgument.Forms;
@@ -97,7 +97,10 @@ internal static class App
         return $"{problem} '{StrayOptions.PathOf(named)} --help' has the details.";
     }
 
-    /// <summary>Finds the command for a word of another store, or for one that lacks its group.</summary>
+    /// <summary>
+    /// Suggests a command for an unknown word, which may be another store's command, or a subcommand without its
+    /// parent.
+    /// </summary>
     private static string Suggestion(Command root, IReadOnlyList<string> words)
     {
         var word = words[0].ToLowerInvariant();
@@ -112,7 +115,9 @@ internal static class App
             : "'kv --help' lists them";
     }
 
-    /// <summary>The parser quotes the words that it cannot place, such as a server's URL with a password.</summary>
+    /// <summary>
+    /// Masks the passwords of URLs in a parser error, which quotes the arguments that it did not recognize.
+    /// </summary>
     private static string MaskUrls(string message, string[] arguments) =>
         arguments.Where(word => word.Contains("://", StringComparison.Ordinal))
             .Aggregate(message, (text, url) => text.Replace(url, Server.Masked(url), StringComparison.Ordinal));

@@ -52,7 +52,9 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
             ?? throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent no status.");
     }
 
-    /// <summary>The file is good even if this fails.</summary>
+    /// <summary>
+    /// Records the backup in the cluster's status. A failure is only a warning, since the file is complete.
+    /// </summary>
     private async Task TellClusterAsync(long keys, CancellationToken cancellation)
     {
         try
@@ -88,6 +90,6 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
     }
 }
 
-/// <param name="Rate">Keys a second, at most; null: what clients leave free.</param>
+/// <param name="Rate">The maximum keys per second; null to use the capacity that clients leave free.</param>
 /// <param name="Replaces">Whether an existing file is replaced.</param>
 internal sealed record BackupRequest(string File, double? Rate, bool Replaces, bool Json);

@@ -3,13 +3,13 @@ using OrleansKv.Backups;
 
 namespace OrleansKv.Cli.Backups;
 
-/// <summary>What a backup holds. The whole file is read for it, before anything is restored.</summary>
-/// <param name="Expired">The entries that have expired by now.</param>
-/// <param name="Selected">The entries that a restore into an empty cluster would create.</param>
+/// <summary>A summary of a backup file, made by reading the whole file before anything is restored.</summary>
+/// <param name="Expired">The number of entries that have expired by now.</param>
+/// <param name="Selected">The number of entries that a restore into an empty cluster would create.</param>
 /// <param name="Names">The applications that have keys in the file.</param>
 internal sealed record BackupContents(BackupHeader Header, long Expired, long Selected, IReadOnlyList<string> Names)
 {
-    /// <summary>The most bytes of <see cref="Kept"/>.</summary>
+    /// <summary>The memory limit for <see cref="Kept"/>.</summary>
     private const int KeptBytes = 32 << 20;
 
     /// <summary>About what an entry takes in memory besides its value.</summary>
@@ -18,11 +18,13 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
     public bool HasSequences { get; private init; }
 
     /// <summary>
-    /// The entries of the part, which spare it another pass over the file; null if they are too many.
+    /// The entries that a partial restore needs, cached to save another pass over the file. Null for a full restore, or
+    /// if they would take too much memory.
     /// </summary>
     public IReadOnlyList<BackupItem.Entry>? Kept { get; private init; }
 
-    /// <param name="application">The only one to restore; null: everything.</param>
+    /// <summary>Reads the whole backup to check it for damage, and summarizes its contents.</summary>
+    /// <param name="application">The only application to restore; null to restore everything.</param>
     /// <param name="part">The keys to restore; null: all.</param>
     /// <exception cref="CliException">The file is damaged, or has no keys of the application.</exception>
     public static BackupContents Verify(

@@ -5,18 +5,23 @@ using OrleansKv.Cli.Http;
 namespace OrleansKv.Cli.Backups;
 
 /// <summary>
-/// Reads what the cluster has under many keys, with the exact bytes: by listings while few other keys lie between them,
-/// and otherwise one by one.
+/// Reads the cluster's current entries for a set of keys, byte for byte. It uses range listings while few other keys
+/// lie between the wanted ones, and single gets otherwise.
 /// </summary>
 internal sealed class CurrentEntries(StoreClient client, ServerChoice servers)
 {
-    /// <summary>Keys that are read one by one at a time; with the longest value, this bounds memory.</summary>
+    /// <summary>The maximum number of concurrent gets, which bounds the memory for their values.</summary>
     private const int Together = 64;
 
-    /// <summary>A listed key costs the cluster less than this part of a get.</summary>
+    /// <summary>
+    /// The number of listed keys per wanted key at which listing stops being cheaper than single gets.
+    /// </summary>
     private const int ListedForOne = 4;
 
-    /// <summary>A get of the longest key has a target of this length, so every node accepts it.</summary>
+    /// <summary>
+    /// The maximum length of a listing's path and query. A get of the longest key needs as much, so every node accepts
+    /// it.
+    /// </summary>
     private const int LongestTarget = 3 * Limits.KeyBytes;
 
     /// <returns>Each key once, in any order, with null if it is absent.</returns>

@@ -5,14 +5,17 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Backups;
 
-/// <summary>The pages of GET /_/backup.</summary>
+/// <summary>Reads the data for a backup from the cluster, page by page, through GET /_/backup.</summary>
 /// <param name="rate">Keys a second, at most; null: as many as the nodes send.</param>
 internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, ServerChoice servers, double? rate)
     : IBackupSource
 {
     private const string OldNodes = "the nodes run release 0.3 or older";
 
-    /// <summary>Nodes pace the pages of a snapshot themselves, but not those of a listing.</summary>
+    /// <summary>
+    /// The default keys per second for a backup without a snapshot. Nodes throttle snapshots themselves, but not
+    /// listings.
+    /// </summary>
     private const double ListingRate = 2000;
 
     private readonly Throttle? _snapshotPace = rate is { } given ? new(given, terminal.Time) : null;
@@ -20,7 +23,9 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     private ServerChoice? _reading;
     private int _cuts;
 
-    /// <summary>Asks for histories once a policy is known; without one, no key has a history.</summary>
+    /// <summary>
+    /// The query parameter that requests histories. Empty without a history policy, since no key has a history then.
+    /// </summary>
     private string _histories = "";
 
     public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation)
@@ -30,7 +35,10 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
         return policies;
     }
 
-    /// <summary>Each new cut goes to another node first: the last one may be old, or short of space.</summary>
+    /// <summary>
+    /// Reads a page of a snapshot; a null cursor starts a new snapshot. Each new one tries a different node first,
+    /// because the previous node may run an old release or be short of disk space.
+    /// </summary>
     public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
     {
         if (cursor is null) _reading = servers.StartingAt(servers.Servers[_cuts++ % servers.Servers.Count]);
@@ -67,7 +75,10 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
         await new ApplicationKeys(client, servers).NamesAsync(cancellation, withHistories: true);
 
-    /// <summary>A backup without it is better than none.</summary>
+    /// <summary>
+    /// Reads an upper bound for all revisions, including those of deleted keys. On failure it warns and returns null,
+    /// because a backup without the bound is better than none.
+    /// </summary>
     public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
     {
         // A node of 0.3 ignores "floor", and answers with a page.

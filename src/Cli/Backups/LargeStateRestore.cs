@@ -7,16 +7,20 @@ using OrleansKv.Cli.Http;
 namespace OrleansKv.Cli.Backups;
 
 /// <summary>
-/// Restores a grain state that has chunks as a silo writes one (docs/large-states.md). It gets a new generation,
-/// because a silo may still be deleting the chunks of the saved one.
+/// Restores a grain state that is split into chunks, in the same steps in which a silo writes it
+/// (docs/large-states.md). The chunks get a new generation id, because a silo may still be deleting those of the saved
+/// generation.
 /// </summary>
 internal sealed class LargeStateRestore(StoreClient client, ServerChoice servers)
 {
-    /// <returns>Null unless the value names chunks.</returns>
+    /// <returns>The value parsed as the head record of a chunked grain state; null for any other value.</returns>
     public static StateHead? HeadOf(Value value) =>
         value.ContentType == StateHead.MediaType && StateHead.Of(value) is { Chunks: > 0 } head ? head : null;
 
-    /// <summary>The chunks of these heads, one state at a time. A state that lacks one is left out.</summary>
+    /// <summary>
+    /// Collects the chunks of the given grain states from a backup, one state at a time. Skips a state with a missing
+    /// chunk.
+    /// </summary>
     /// <param name="entries">The entries of one application, in order, without its prefix.</param>
     public static IEnumerable<(Guid Generation, List<Value> Chunks)> ChunksIn(
         IEnumerable<BackupItem.Entry> entries, IEnumerable<StateHead> heads)
@@ -42,7 +46,10 @@ internal sealed class LargeStateRestore(StoreClient client, ServerChoice servers
         return await pages.Select(KeyListing.CountOf).SumAsync(cancellation) == head.Chunks;
     }
 
-    /// <summary>Stores everything but the head. If that is never written, the silos remove the rest.</summary>
+    /// <summary>
+    /// Stores the chunks of a state, but not the head record that refers to them. If the caller never writes the head,
+    /// the silos remove the chunks.
+    /// </summary>
     /// <param name="state">The saved head, with the condition that its key is unchanged.</param>
     /// <returns>The new head with its condition; null if a client has created the key.</returns>
     public async Task<BulkEntry?> PrepareAsync(BulkEntry state, List<Value> chunks, CancellationToken cancellation)

@@ -15,7 +15,7 @@ internal sealed class PartialRestore(
     /// <summary>The most keys that are compared, and then written, together.</summary>
     private const int Together = 1000;
 
-    /// <summary>Bytes of values after which they are fewer.</summary>
+    /// <summary>The total size of values at which a group of keys to compare is closed early.</summary>
     private const int TogetherBytes = 16 << 20;
 
     /// <summary>Bytes of values after which a request ends early.</summary>
@@ -27,7 +27,9 @@ internal sealed class PartialRestore(
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly LargeStateRestore _states = new(client, servers);
 
-    /// <summary>States whose chunks another pass over the file has to find.</summary>
+    /// <summary>
+    /// The chunked grain states still to restore. Finding their chunks takes another pass over the file.
+    /// </summary>
     private readonly List<Difference> _chunked = [];
 
     private bool _hasFloor;
@@ -35,7 +37,10 @@ internal sealed class PartialRestore(
     /// <summary>When the last of the expired keys expired.</summary>
     private DateTimeOffset? _expired;
 
-    /// <summary>The heads of sequences that were counted although they are not in the part.</summary>
+    /// <summary>
+    /// The number of sequence counters (heads) that are included in the totals although they are outside the requested
+    /// keys.
+    /// </summary>
     private long _heads;
 
     private enum Fate
@@ -43,12 +48,14 @@ internal sealed class PartialRestore(
         Created,
         Replaced,
 
-        /// <summary>The head of a sequence was moved up.</summary>
+        /// <summary>The counter (head) of a sequence was raised to its saved position.</summary>
         Advanced,
         Missing,
         Changed,
 
-        /// <summary>A head that a dry run would move up.</summary>
+        /// <summary>
+        /// The counter (head) of a sequence is below its saved position. Only a dry run reports this.
+        /// </summary>
         Behind,
         Same,
         Expired,
@@ -63,7 +70,7 @@ internal sealed class PartialRestore(
         const string Again = "Run the same command again to continue.";
         try
         {
-            // Heads come first, so that no push takes the position of a saved entry.
+            // Restore the counters (heads) of sequences first, so that no push takes the position of a saved entry.
             if (options.Contents.HasSequences) await RestoreAsync(Selected(heads: true), cancellation);
             await RestoreAsync(Selected(heads: false), cancellation);
             if (_chunked.Count > 0) await RestoreChunkedAsync(cancellation);
@@ -90,7 +97,10 @@ internal sealed class PartialRestore(
 
     private static string Word(Fate fate) => $"{fate}".ToLowerInvariant();
 
-    /// <summary>The keys may be in another application, or Redis database, than the one that was named.</summary>
+    /// <summary>
+    /// Explains why nothing in the backup matched. The keys may be in another application, or Redis database, than the
+    /// one that was named.
+    /// </summary>
     private string WhyNothing()
     {
         var others = reader.Entries().Where(entry => !entry.IsDeleted)
@@ -193,7 +203,10 @@ internal sealed class PartialRestore(
         return why is null;
     }
 
-    /// <returns>Nothing for the lines that have expired.</returns>
+    /// <returns>
+    /// For each key that has not expired: how it compares with the cluster, and a condition that holds while the key is
+    /// unchanged.
+    /// </returns>
     private async Task<Dictionary<string, (Fate, Condition)>> CompareAsync(
         List<ImportLine> lines, CancellationToken cancellation)
     {
@@ -244,7 +257,10 @@ internal sealed class PartialRestore(
         }
     }
 
-    /// <summary>Within one cluster, the revisions of a key never repeat.</summary>
+    /// <summary>
+    /// Makes future revisions of the restored keys exceed those in the backup. This is skipped if the backup is from
+    /// the same cluster and application, where the revisions of a key never repeat.
+    /// </summary>
     private async Task RaiseFloorAsync(CancellationToken cancellation)
     {
         var (target, named) = (new RestoreTarget(terminal, client, servers), client.Access.Application);
@@ -301,17 +317,21 @@ internal sealed class PartialRestore(
             terminal.Error.WriteLine("Keys that clients wrote during this restore were kept.");
     }
 
-    /// <param name="Entry">With the condition that its key is as it was found.</param>
+    /// <summary>A saved entry that must be written, and how the cluster differs from it.</summary>
+    /// <param name="Entry">The entry, with the condition that its key has not changed since the comparison.</param>
     private sealed record Difference(BulkEntry Entry, Fate Found);
 }
 
+/// <summary>The keys that a partial restore covers, and how it treats them.</summary>
 /// <param name="Text">A key or a prefix.</param>
 /// <param name="Replaces">Changed keys are restored too, not only missing ones.</param>
 internal sealed record RestoredPart(string Text, bool IsPrefix, bool Replaces, bool IsDryRun)
 {
     public bool Contains(string key) => IsPrefix ? key.StartsWith(Text, StringComparison.Ordinal) : key == Text;
 
-    /// <summary>Whether the key is the head of a sequence that may have entries in this part.</summary>
+    /// <summary>
+    /// Whether the key is the counter (head) of a sequence that may have entries among the selected keys.
+    /// </summary>
     public bool NeedsHead(string key) => SequenceKeys.PrefixOfHead(key) is { } sequence && (IsPrefix
         ? Contains(sequence)
             || (Text.StartsWith(sequence, StringComparison.Ordinal) && Text[sequence.Length..].All(char.IsAsciiDigit))

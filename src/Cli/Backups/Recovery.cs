@@ -20,7 +20,7 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
 
     private long _keys;
 
-    /// <summary>What to consider before; the command is refused without the flag.</summary>
+    /// <summary>Creates the error that explains the risks of a recovery when <see cref="Flag"/> is missing.</summary>
     public static CliException NotAccepted(string folder, string file) => CliException.Usage(
         "A recovery is only for the loss of a majority of the disks. " + Risks + " If a majority of the nodes can be "
         + "started, start them: nothing is lost then. To recover anyway: "
@@ -105,7 +105,10 @@ internal sealed class Recovery(Terminal terminal, Home home, string folder, stri
         return $"{Print.Count(done.Unreadable, "key")} could not be read{names}. Some may have been deleted before.";
     }
 
-    /// <summary>Commands if the nodes of this home are on this machine; otherwise what to do on each machine.</summary>
+    /// <summary>
+    /// Returns the steps for creating a new cluster: exact commands if the recovered folder belongs to the local
+    /// cluster, and otherwise instructions for each machine.
+    /// </summary>
     private IEnumerable<string> Steps()
     {
         var data = home.Cluster().Nodes.Keys.Select(home.DataFolder).Where(Directory.Exists).ToArray();

@@ -14,7 +14,9 @@ namespace OrleansKv.Cli.Backups;
 /// 'restore': creates every entry of a backup in an empty cluster. A resumed restore goes through the whole file again,
 /// and counts a key of the interrupted run as restored only if it finds the saved value there.
 /// </summary>
-/// <param name="client">For the application that gets the keys, if only one is restored.</param>
+/// <param name="client">
+/// The client. If only one application is restored, it is scoped to the target application.
+/// </param>
 internal sealed class Restore(
     Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options)
 {
@@ -40,7 +42,7 @@ internal sealed class Restore(
 
     private RestoreProgress? _progress;
 
-    /// <summary>The entries that an interrupted run has settled; null if this is the first run.</summary>
+    /// <summary>The number of entries that an interrupted run had processed; null if this is the first run.</summary>
     private long? _resumed;
     private long _restoredAgain;
     private long _saved;
@@ -54,11 +56,11 @@ internal sealed class Restore(
     private readonly StoreClock _clock = new(client, servers, terminal.Time);
     private readonly string _file = reader.Name;
 
-    /// <summary>Each is complete before the next one begins.</summary>
+    /// <summary>The phases of a restore, in order. Each is complete before the next one begins.</summary>
     private enum Stage
     {
         /// <summary>
-        /// The heads of sequences. Once they exist, a push cannot take the position of a saved entry.
+        /// The counters (heads) of sequences. Once they exist, a push cannot take the position of a saved entry.
         /// </summary>
         Heads,
         Values,
@@ -70,13 +72,17 @@ internal sealed class Restore(
         Triggers,
     }
 
-    /// <param name="Entries">How many entries of the file it settles, with those that are left out.</param>
+    /// <summary>The entries for one restore request, all of the same application and stage.</summary>
+    /// <param name="Entries">How many entries of the file it accounts for, including skipped ones.</param>
     private sealed record Chunk(long Entries, string? Application, Stage Stage, List<BackupItem.Entry> Wanted);
 
     /// <summary>The only application to restore, by its name in the cluster; null: everything.</summary>
     private string? Named => client.Access.Application;
 
-    /// <summary>Names what is restored: a renamed application may come from any of those in the file.</summary>
+    /// <summary>
+    /// Identifies this restore in the progress file: the backup's digest, the margin, and the original name of a
+    /// renamed application, which could be any application in the file.
+    /// </summary>
     private string Source =>
         Convert.ToHexString(reader.Header.Digest.Span) + (options.Application == Named ? "" : options.Application)
         + (options.Margin == 0 ? "" : $"+{options.Margin}");
@@ -176,7 +182,9 @@ internal sealed class Restore(
             + "may be issued again.");
     }
 
-    /// <summary>Policies come first, because a node drops a history that none covers.</summary>
+    /// <summary>
+    /// Restores the history policies. They precede the keys, because a node drops a history that no policy covers.
+    /// </summary>
     private async Task RestorePoliciesAsync(CancellationToken cancellation)
     {
         var calls = new HistoryCalls(client, servers);
@@ -217,8 +225,8 @@ internal sealed class Restore(
             : [];
 
     /// <summary>
-    /// Several requests are on their way; they are awaited in the order of sending, so that everything before the
-    /// oldest one is settled.
+    /// Sends all entries, with several requests in flight. These are awaited in the order of sending, so the saved
+    /// progress never skips an unfinished request.
     /// </summary>
     private async Task SendAllAsync(CancellationToken cancellation)
     {
@@ -264,7 +272,7 @@ internal sealed class Restore(
         if (terminal.Time.GetElapsedTime(_saved) > SaveEvery) Save(_progress);
     }
 
-    /// <summary>The file is read once for each stage that it may have keys of.</summary>
+    /// <summary>Returns the entries stage by stage, reading the file once for each stage that may have any.</summary>
     private IEnumerable<BackupItem.Entry> Entries() =>
         (options.Contents.HasSequences ? EntriesOf(Stage.Heads) : []).Concat(EntriesOf(Stage.Values))
         .Concat(options.Contents.Names.Count > 0 ? EntriesOf(Stage.Triggers) : []);
@@ -299,13 +307,19 @@ internal sealed class Restore(
         }
     }
 
-    /// <summary>Heads move ahead by the margin, except those of streams, whose readers are restored too.</summary>
+    /// <summary>
+    /// Returns the value to restore. Sequence counters (heads) are advanced by --margin, except those of streams, whose
+    /// read positions are restored too.
+    /// </summary>
     private Value ValueOf(BackupItem.Entry entry) =>
         options.Margin > 0 && StageOf(entry) == Stage.Heads && SequenceKeys.PositionIn(entry.Value) is { } last
             ? new(Encoding.ASCII.GetBytes($"{last + Math.Min(options.Margin, long.MaxValue - last)}"), Value.Json)
             : entry.Value;
 
-    /// <summary>A restore never changes an application that the cluster has, unless it is named.</summary>
+    /// <summary>
+    /// Decides whether to restore an entry, and counts skipped ones. An application that already exists in the cluster
+    /// is changed only if --application names it.
+    /// </summary>
     private bool IsWanted(BackupItem.Entry entry, string? application)
     {
         if (Named is not null && application != options.Application) return false;
@@ -320,8 +334,13 @@ internal sealed class Restore(
         return false;
     }
 
-    /// <summary>The interrupted run may have created more keys than its progress says, and any may be gone.</summary>
-    /// <param name="wasSettled">Most keys probably exist, so they are read before any is sent.</param>
+    /// <summary>
+    /// Restores a batch in a resumed run, comparing with the stored values. The interrupted run may have created more
+    /// keys than its progress file says, and any of them may have been deleted since.
+    /// </summary>
+    /// <param name="wasSettled">
+    /// Whether the interrupted run got this far. Most keys then probably exist, so they are read before any is sent.
+    /// </param>
     private async Task<RestoreCounts> ResumeAsync(
         Chunk part, ServerChoice order, bool wasSettled, CancellationToken cancellation)
     {
@@ -381,7 +400,9 @@ internal sealed class Restore(
         };
     }
 
-    /// <summary>A restore works without it: only an interrupted one cannot be resumed.</summary>
+    /// <summary>
+    /// Writes the progress file. A failure is only a warning: the restore continues, but cannot be resumed.
+    /// </summary>
     private void Save(RestoreProgress progress)
     {
         if (!_isSaving) return;
@@ -408,7 +429,10 @@ internal sealed class Restore(
         return new(code, $"{why}, after {_progress!.Done.Entries:N0} of {all}.{again}");
     }
 
-    /// <summary>A clear of the cluster keeps applications. Those that were left alone must not be named.</summary>
+    /// <summary>
+    /// Tells the user how to remove a half-finished restore. 'kv clear' keeps applications, so each needs its own
+    /// command, except those that existed before the restore and must be kept.
+    /// </summary>
     private string HowToClear(RestoreProgress progress)
     {
         if (Named is not null) return $"delete every key of the application with 'kv clear --application {Named}'";
@@ -458,5 +482,5 @@ internal sealed class Restore(
 }
 
 /// <param name="Application">The only application to restore, by its name in the file; null: everything.</param>
-/// <param name="Margin">What revisions and the positions of sequences skip.</param>
+/// <param name="Margin">How far to advance revisions and sequence positions beyond the saved ones.</param>
 internal sealed record RestoreOptions(BackupContents Contents, string? Application, bool Json, long Margin);

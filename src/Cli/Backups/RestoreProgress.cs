@@ -4,11 +4,13 @@ using OrleansKv.Cli.Bulk;
 
 namespace OrleansKv.Cli.Backups;
 
-/// <summary>What became of the first entries of a backup.</summary>
-/// <param name="Entries">All entries up to this one are settled, counted from 1.</param>
-/// <param name="Existing">Left alone, because another client had written the key by then.</param>
+/// <summary>Counts the outcomes of the backup entries that a restore has processed.</summary>
+/// <param name="Entries">The number of entries processed, including skipped ones.</param>
+/// <param name="Existing">The number of keys left alone because another client had written them.</param>
 /// <param name="ExistingInApplications">The existing keys that belong to applications.</param>
-/// <param name="ExistingHeads">The existing keys outside of applications that are heads of sequences.</param>
+/// <param name="ExistingHeads">
+/// How many of the existing keys outside applications are sequence counters (heads).
+/// </param>
 internal readonly record struct RestoreCounts(
     long Entries, long Restored, long Existing, long Expired, long ExistingInApplications = 0, long ExistingHeads = 0)
 {
@@ -21,8 +23,10 @@ internal readonly record struct RestoreCounts(
 /// How far a restore has come, of which file, and into which cluster: FILE.kv-restore. It allows a run to continue in a
 /// cluster that has keys. It does not prove that those keys are still there.
 /// </summary>
-/// <param name="Digest">Names the content of the file.</param>
-/// <param name="ClearEpoch">It is valid until the cluster is cleared after the restore began.</param>
+/// <param name="Digest">Identifies the backup's content and the options of the restore.</param>
+/// <param name="ClearEpoch">
+/// The cluster's clear counter when the restore began. A later clear invalidates the progress.
+/// </param>
 internal sealed record RestoreProgress(string Digest, string ClusterId, long ClearEpoch, RestoreCounts Done)
 {
     /// <summary>The applications that had keys in the cluster when the restore began, and are left alone.</summary>

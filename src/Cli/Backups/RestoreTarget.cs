@@ -5,7 +5,9 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Backups;
 
-/// <summary>The cluster that a backup is restored into: empty, and with revisions above those saved.</summary>
+/// <summary>
+/// Prepares a cluster for a restore: checks that it is empty, and raises its future revisions above the saved ones.
+/// </summary>
 internal sealed class RestoreTarget(Terminal terminal, StoreClient client, ServerChoice servers)
 {
     private readonly HashSet<string> _unreached = [];
@@ -24,8 +26,11 @@ internal sealed class RestoreTarget(Terminal terminal, StoreClient client, Serve
                 + "new cluster, or first delete every key with 'kv clear'.");
     }
 
-    /// <summary>Deletes nothing, so clients may be writing.</summary>
-    /// <param name="application">Null: the ordinary keys.</param>
+    /// <summary>
+    /// Raises the lower bound for future revisions (the revision floor). This deletes nothing, so clients may keep
+    /// writing.
+    /// </summary>
+    /// <param name="application">The application to raise it for; null for the keys outside applications.</param>
     /// <param name="prefix">The keys that will be restored. Nodes of 0.5 ignore it, and go through all keys.</param>
     /// <returns>Why the floor cannot be raised; null if it was.</returns>
     public async Task<string?> RaiseFloorAsync(

@@ -1,20 +1,24 @@
 namespace OrleansKv.Cli.Backups;
 
-/// <summary>Bounds the load of a backup: so many keys a second, where a long value counts as several keys.</summary>
+/// <summary>Limits the rate of a backup in keys per second. A long value counts as several keys.</summary>
 internal sealed class Throttle(double keysPerSecond, TimeProvider time)
 {
     /// <summary>Bytes of values that count as one more key.</summary>
     public const int KeyBytes = 16 * 1024;
 
-    /// <summary>Seconds that later pages make up for after a slow one; a stall is no reason for a burst.</summary>
+    /// <summary>
+    /// The most seconds of delay that later pages may make up for, so that a stall is not followed by a burst.
+    /// </summary>
     private const double Slack = 1;
 
-    /// <summary>In seconds: the nodes drop a snapshot that is unused for 30.</summary>
+    /// <summary>
+    /// The longest pause between pages, in seconds. Nodes drop a snapshot that is unused for 30 seconds.
+    /// </summary>
     private const double LongestPause = 20;
 
     private long _next = time.GetTimestamp();
 
-    /// <summary>No page is a burst of more than 0.2 s.</summary>
+    /// <summary>The keys to request per page: 0.2 seconds' worth, to keep bursts short.</summary>
     public int PageKeys => Math.Clamp((int)(keysPerSecond / 5), 1, Limits.PageKeys);
 
     /// <summary>Waits until the next page may be read.</summary>

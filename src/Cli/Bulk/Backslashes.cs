@@ -4,12 +4,17 @@ namespace OrleansKv.Cli.Bulk;
 
 internal static partial class Backslashes
 {
-    /// <summary>Whether text that has escapes was probably written without thinking of them.</summary>
+    /// <summary>
+    /// Whether the backslashes in a text were probably meant literally, as in a Windows path, and not as escapes.
+    /// </summary>
     /// <param name="escapes">The characters that may follow a backslash in its format.</param>
     public static bool LookLiteral(string written, string escapes) => WindowsName().IsMatch(written)
         || Pair().Matches(written).Any(pair => !escapes.Contains(pair.ValueSpan[1]));
 
-    /// <summary>C:\new, .\tools, %HOME%\temp, \\host\new, bin\release or DOMAIN\tom.</summary>
+    /// <summary>
+    /// Matches Windows paths and account names such as C:\new, .\tools, %HOME%\temp, \\host\new, bin\release or
+    /// DOMAIN\tom.
+    /// </summary>
     [GeneratedRegex(
         @"(\b[A-Za-z]:|^\.\.?|%\w+%|^\\\\[\w.-]+)\\[a-z]|\w\\r[a-z]|^[A-Z]+\\[a-z.]+$", RegexOptions.ExplicitCapture)]
     private static partial Regex WindowsName();

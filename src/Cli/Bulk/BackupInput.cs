@@ -2,11 +2,11 @@ using OrleansKv.Backups;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The backup that a command was given.</summary>
+/// <summary>Opens the backup named on the command line.</summary>
 internal static class BackupInput
 {
     /// <param name="path">A file, or a pipe; '-' is standard input.</param>
-    /// <param name="command">As it would be typed after 'kv', up to the file.</param>
+    /// <param name="command">The command to suggest in error messages, such as "restore".</param>
     /// <exception cref="CliException">There is no such file, or it has another format.</exception>
     /// <exception cref="BadBackupException">It is damaged.</exception>
     public static async Task<BackupReader> OpenAsync(

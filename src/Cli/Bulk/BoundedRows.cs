@@ -4,7 +4,7 @@ namespace OrleansKv.Cli.Bulk;
 /// Passes CSV on to its parser, and skips a row that is too long to keep in memory. The parser's own limit would end
 /// the import, because it cannot find the next row. Only asynchronous reads are supported.
 /// </summary>
-/// <param name="text">Has one character for each byte, and is read from its header on.</param>
+/// <param name="text">The CSV text, positioned at its header, with one character for each byte.</param>
 internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxBytes) : TextReader
 {
     private readonly char[] _buffer = new char[64 * 1024];
@@ -26,7 +26,9 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     /// <summary>The lines of the file that have been read to their end.</summary>
     public long Lines { get; private set; } = layout.LinesAbove;
 
-    /// <exception cref="LongRowException">The last row is incomplete. The next read begins with another.</exception>
+    /// <exception cref="LongRowException">
+    /// The current row is too long, and its rest was skipped. The next read starts at the next row.
+    /// </exception>
     public override async ValueTask<int> ReadAsync(Memory<char> buffer, CancellationToken cancellationToken = default)
     {
         if (_rowBytes > maxBytes) throw await SkipRowAsync(cancellationToken);

@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The format of a file to import, by its content if possible: standard input has no name.</summary>
+/// <summary>
+/// The format of a file to import. It is detected from the content if possible, since standard input has no name.
+/// </summary>
 internal abstract partial record BulkFormat
 {
     private const string Formats =
@@ -19,11 +21,12 @@ internal abstract partial record BulkFormat
 
     public abstract IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes);
 
+    /// <summary>Detects the format of a file from its beginning.</summary>
     /// <param name="head">The first bytes, without a byte order mark.</param>
-    /// <param name="isWhole">The file has no more.</param>
-    /// <param name="isFull">No more will be read to decide.</param>
+    /// <param name="isWhole">Whether these bytes are the entire file.</param>
+    /// <param name="isFull">Whether the read-ahead limit is reached, so that the format must be decided now.</param>
     /// <param name="name">The name of the file: nothing else tells .properties from .env.</param>
-    /// <returns>Null if more is needed.</returns>
+    /// <returns>The format; null if more bytes are needed to decide.</returns>
     /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
     public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name)
     {
@@ -37,7 +40,10 @@ internal abstract partial record BulkFormat
         return OfLines(isWhole || isFull ? lines : lines[..^1], isLast: isWhole || isFull);
     }
 
-    /// <summary>A single document without the members of an entry would otherwise be rejected as a bad line.</summary>
+    /// <summary>
+    /// Checks that JSON input consists of entries; returns null if more bytes are needed. An ordinary JSON document is
+    /// refused here with advice, instead of being rejected later as a bad line.
+    /// </summary>
     private static Json? OfJson(ReadOnlySpan<byte> head, bool isWhole, bool isFull)
     {
         var lenient = new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -66,7 +72,10 @@ internal abstract partial record BulkFormat
                 + "\"jq -c 'to_entries[]' FILE | kv import -\" stores each member as a key.");
     }
 
-    /// <summary>The first line that is of a format decides: a title or a message may come before it.</summary>
+    /// <summary>
+    /// Detects the format from the first recognizable line, since a title or a message may precede it. Returns null if
+    /// more lines are needed.
+    /// </summary>
     private static BulkFormat? OfLines(string[] lines, bool isLast)
     {
         var (separator, others, assignments) = (default(char?), new List<string>(), 0);
@@ -138,7 +147,7 @@ internal abstract partial record BulkFormat
         }
     }
 
-    /// <param name="Titles">The lines above the header that have text.</param>
+    /// <param name="Titles">The number of lines above the header that are neither blank nor comments.</param>
     private sealed record Csv(CsvLayout Layout, int Titles) : BulkFormat
     {
         public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)

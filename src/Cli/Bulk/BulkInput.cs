@@ -5,20 +5,20 @@ using System.Text;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Recognizes by its first bytes how a file was saved, and opens the reader for its format.</summary>
+/// <summary>A file opened for import. Its compression, encoding and format are detected from its first bytes.</summary>
 internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDisposable
 {
     private const int MarkBytes = 4;
 
-    /// <summary>The format must show in so many bytes.</summary>
+    /// <summary>How many bytes are read ahead before format detection gives up.</summary>
     private const int HeadBytes = 64 * 1024;
 
-    // Without it, a compressed file that was cut off looks complete.
+    // Without strict validation, a truncated gzip file would look complete.
     static BulkInput() => AppContext.SetSwitch("System.IO.Compression.UseStrictValidation", true);
 
     public IEntryReader Entries => entries;
 
-    /// <param name="notes">Gets what was assumed about the file.</param>
+    /// <param name="notes">Receives messages for the user about how the file is interpreted.</param>
     /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
     public static async Task<BulkInput> OpenAsync(
         Stream stream, string? name, TextWriter notes, CancellationToken cancellation)
@@ -45,7 +45,10 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
         return text.DisposeAsync();
     }
 
-    /// <summary>Reads no more than it needs to decide: a slow input is stored as it arrives.</summary>
+    /// <summary>
+    /// Detects the format and opens its reader. Reads no more than necessary, so that slow input is imported as it
+    /// arrives.
+    /// </summary>
     private static async Task<BulkInput> OpenTextAsync(
         PipeReader pipe, bool isUtf8, string? name, TextWriter notes, CancellationToken cancellation)
     {
@@ -62,8 +65,10 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
         }
     }
 
-    /// <summary>With a byte order mark, as Windows writes it, or without: the first character is ASCII.</summary>
-    /// <returns>Null: it is read as it is.</returns>
+    /// <summary>
+    /// Detects UTF-16 or UTF-32 by its byte order mark, and UTF-16 also by the zero bytes of leading ASCII characters.
+    /// </summary>
+    /// <returns>The encoding; null if the file needs no conversion.</returns>
     private static Encoding? EncodingOf(byte[] head) => head switch
     {
         [0xFF, 0xFE, 0, 0] => new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),

@@ -8,10 +8,10 @@ namespace OrleansKv.Cli.Bulk;
 
 internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? ExpiresAt)
 {
-    /// <summary>What the user may not expect of it.</summary>
+    /// <summary>Warnings about ways in which the entry may be imported differently than the user expects.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>If it fails, the key is kept as it is.</summary>
+    /// <summary>The condition for writing the entry. If it fails, the key is left unchanged.</summary>
     public Condition Condition { get; init; }
 }
 
@@ -143,7 +143,10 @@ internal static class BulkLine
         _ => Allowed,
     });
 
-    /// <summary>"revision" and "status" mark a node's answer: it must be a whole one.</summary>
+    /// <summary>
+    /// Checks that a line copied from a node's response, recognized by "revision" or "status", is a success and has a
+    /// content type.
+    /// </summary>
     private static void CheckAnswer(Dictionary<string, JsonElement> members)
     {
         if (members.TryGetValue("status", out var status) && status.GetRawText() != "200")
@@ -171,7 +174,8 @@ internal static class BulkLine
     }
 
     /// <summary>
-    /// Line breaks and indentation belong to the file, not to the value. JSON on one line is kept byte for byte.
+    /// Removes the white space from multi-line JSON, since it is the file's layout and not part of the value. JSON on
+    /// one line is kept byte for byte.
     /// </summary>
     private static byte[] WithoutLayout(ReadOnlySpan<byte> json)
     {

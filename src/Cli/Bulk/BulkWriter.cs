@@ -8,7 +8,9 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Listed entries as lines, which <see cref="BulkLine"/> reads back byte for byte.</summary>
+/// <summary>
+/// Writes entries as the JSON lines of an export, which <see cref="BulkLine"/> reads back byte for byte.
+/// </summary>
 internal static class BulkWriter
 {
     private static readonly JsonWriterOptions Writing =
@@ -29,7 +31,7 @@ internal static class BulkWriter
         output.Write("\n"u8);
     }
 
-    /// <summary>An entry that was read from a file, as an export would have it.</summary>
+    /// <summary>Writes the properties of a parsed entry in the export format.</summary>
     public static void WriteMembers(Utf8JsonWriter writer, BulkEntry entry)
     {
         writer.WriteString("key", entry.Key);
@@ -37,7 +39,10 @@ internal static class BulkWriter
         if (entry.ExpiresAt is { } at) writer.WriteString("expiresAt", at.UtcDateTime);
     }
 
-    /// <summary>Most entries are one line of JSON that never expires, and are listed as they are exported.</summary>
+    /// <summary>
+    /// The fast path for the usual entry, one line of JSON without an expiry: copies its key and value straight from
+    /// the listing. Returns false for other entries.
+    /// </summary>
     private static bool TryCopy(IBufferWriter<byte> output, JsonElement entry)
     {
         var key = JsonMarshal.GetRawUtf8Value(entry.GetProperty("key"u8));
@@ -55,7 +60,8 @@ internal static class BulkWriter
     }
 
     /// <summary>
-    /// Plain JSON needs no type. Other JSON is base64: its line breaks are part of the value, but an entry is one line.
+    /// Writes a value with its content type, which plain one-line JSON omits. Other JSON is written as base64, because
+    /// its line breaks are part of the value, and an entry must fit on one line.
     /// </summary>
     private static void WriteValue(Utf8JsonWriter writer, Value value)
     {

@@ -9,7 +9,7 @@ namespace OrleansKv.Cli.Bulk;
 /// </summary>
 /// <param name="Done">All lines up to this one are completed, successfully or not.</param>
 /// <param name="ClusterId">
-/// A checkpoint is valid only for the cluster that received the lines, if it has not been cleared since.
+/// The cluster that received the lines. A checkpoint is valid only there, and only until that cluster is cleared.
 /// </param>
 internal sealed record Checkpoint(
     ImportCounts Done, long FileBytes, DateTime FileChanged, string? ClusterId, long ClearEpoch)
@@ -43,9 +43,7 @@ internal sealed record Checkpoint(
 }
 
 /// <summary>A line that could not be imported.</summary>
-/// <param name="Entry">
-/// Its number among the entries of the file; null if each line has one, and it is the number of the line.
-/// </param>
+/// <param name="Entry">The entry's number in the file; null if it equals the line number.</param>
 internal sealed record FailedLine(
     long Line, string? Key, string Reason,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Entry = null)
@@ -63,7 +61,7 @@ internal sealed record FailedLine(
 [JsonSerializable(typeof(FailedLine))]
 internal sealed partial class BulkJson : JsonSerializerContext;
 
-/// <summary>How a line ended.</summary>
+/// <summary>The outcome of importing one line.</summary>
 internal enum LineEnd
 {
     Imported,
@@ -83,6 +81,7 @@ internal enum LineEnd
     Blank,
 }
 
+/// <summary>The outcomes of the lines that an import has completed.</summary>
 /// <param name="Lines">All lines up to this one, counted from 1, are completed.</param>
 internal readonly record struct ImportCounts(long Lines, long Imported, long Expired, long Kept = 0, long Occupied = 0)
 {
@@ -92,7 +91,10 @@ internal readonly record struct ImportCounts(long Lines, long Imported, long Exp
         Occupied + (end == LineEnd.Occupied ? 1 : 0));
 }
 
-/// <summary>Lines are completed in any order, and count as done up to the first incomplete one.</summary>
+/// <summary>
+/// Tracks the progress of an import. Lines are completed in any order, and count as done up to the first incomplete
+/// one.
+/// </summary>
 internal sealed class CompletedLines
 {
     private readonly Lock _gate = new();

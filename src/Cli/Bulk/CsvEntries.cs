@@ -2,12 +2,15 @@ using CsvHelper;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The rows of a table below its header, which has the columns key and value.</summary>
+/// <summary>Reads entries from a CSV file whose header has the columns key and value.</summary>
 internal sealed class CsvEntries : IEntryReader, IDisposable
 {
     private static readonly string[] Known = ["key", "value", "contentType", "expiresAt"];
 
-    /// <summary>How the names of other columns about expiry begin; their units are not known.</summary>
+    /// <summary>
+    /// Prefixes of column names that suggest an expiry. Such columns only cause a warning, because their units are
+    /// unknown.
+    /// </summary>
     private static readonly string[] Expiries = ["ttl", "expir", "timeToLive", "validUntil"];
 
     private readonly StreamReader _text;
@@ -20,7 +23,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     /// <summary>The lines of the file before the first one that this parser has read.</summary>
     private long _linesBefore;
 
-    /// <summary>Where each of <see cref="Known"/> is; -1: the table lacks it.</summary>
+    /// <summary>The column index of each name in <see cref="Known"/>; -1 if the table lacks it.</summary>
     private int[] _columns = [];
     private int[] _ignoredExpiries = [];
     private string[]? _header;
@@ -121,7 +124,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private void TakeHeader(string[] row)
     {
         string[] given = _header = [.. row.Select(Name)];
-        // expires_at and Content-Type are ours too, unless another column has the exact name.
+        // Accept spellings such as expires_at and Content-Type, unless another column has the exact name.
         var missing = Known.Except(given, StringComparer.OrdinalIgnoreCase).ToHashSet(StringComparer.OrdinalIgnoreCase);
         string[] names = [.. given.Select(name => missing.Contains(Joined(name)) ? Joined(name) : name)];
         var places = names.Index().ToLookup(cell => cell.Item, cell => cell.Index, StringComparer.OrdinalIgnoreCase);
@@ -174,7 +177,9 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 }
 
 /// <param name="LinesAbove">The lines before the header, such as a title.</param>
-/// <param name="IsPadded">The header has spaces beside its separators, so they are layout in every row.</param>
+/// <param name="IsPadded">
+/// Whether the header has spaces beside its separators. If so, the fields of all rows are trimmed.
+/// </param>
 internal sealed record CsvLayout(char Separator, int LinesAbove, bool IsPadded)
 {
     public string SeparatorName => Separator == '\t' ? "a tab" : $"'{Separator}'";

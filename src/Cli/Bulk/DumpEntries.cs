@@ -1,9 +1,9 @@
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// Gives each JSON entry the origin that its neighbors show. Alone, an entry of Consul without flags looks like one of
-/// ours, and an empty value of etcd like one that --keys-only has left out. Lines are read ahead only as far as they
-/// have arrived, because the input may be slow.
+/// Labels each JSON entry with the store that exported it, as inferred from neighboring entries. On its own, a Consul
+/// entry without flags looks like one of ours, and an empty etcd value like one omitted by --keys-only. Lines are read
+/// ahead only as far as they have arrived, because the input may be slow.
 /// </summary>
 internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntryReader
 {
@@ -45,11 +45,15 @@ internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntr
                 + "decoded from base64. If they are from Consul too, add \"flags\": 0 and import them again.");
     }
 
-    /// <summary>Saves parsing most entries twice.</summary>
+    /// <summary>
+    /// A cheap test of whether an entry could reveal which store exported it. This avoids parsing most entries twice.
+    /// </summary>
     private bool MayShowOrigin(ReadOnlySpan<byte> json) => _group.IsOpen ? !json.IsEmpty
         : _group.Origin == DumpOrigin.Other && (json.IndexOf("lags\""u8) >= 0 || json.IndexOf("_revision\""u8) >= 0);
 
-    /// <summary>The entries of one array, or those between arrays.</summary>
+    /// <summary>
+    /// Entries that are assumed to come from the same store: those of one JSON array, or those between arrays.
+    /// </summary>
     private sealed record Group(long ArrayNumber)
     {
         public DumpOrigin Origin { get; set; }

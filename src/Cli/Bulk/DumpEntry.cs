@@ -15,11 +15,13 @@ internal static class DumpEntry
 
     private static readonly string[] EtcdMembers = [.. EtcdMarks, "key", "value", "version", "lease"];
 
-    /// <summary>Lower case in 'consul kv export', capitalized in the answers of its HTTP API.</summary>
+    /// <summary>
+    /// The property names of a Consul entry. They are lowercase in 'consul kv export', and capitalized in its HTTP API.
+    /// </summary>
     private static readonly string[] ConsulMembers =
         ["key", "value", "flags", "namespace", "partition", "session", "lockindex", "createindex", "modifyindex"];
 
-    /// <returns>Null if it is from neither.</returns>
+    /// <returns>The parsed entry; null if it comes from neither etcd nor Consul.</returns>
     /// <exception cref="FormatException">It cannot be imported; the message says why.</exception>
     public static BulkEntry? Parse(JsonElement entry, DumpOrigin origin) =>
         IsOfEtcd(entry) ? OfEtcd(MembersOf(entry, EtcdMembers, "etcd"), origin)
@@ -27,7 +29,7 @@ internal static class DumpEntry
             ? OfConsul(MembersOf(entry, ConsulMembers, "Consul"))
             : null;
 
-    /// <summary>What an entry proves about its file.</summary>
+    /// <summary>Infers from one entry which store exported its file.</summary>
     public static DumpOrigin OriginOf(ReadOnlyMemory<byte> json)
     {
         try
@@ -138,7 +140,10 @@ internal static class DumpEntry
         return members;
     }
 
-    /// <summary>The gateway of etcd writes its numbers as strings.</summary>
+    /// <summary>
+    /// Whether a property has a value other than its default. It is compared as text, because etcd's gateway writes
+    /// numbers as strings.
+    /// </summary>
     private static bool IsSet(Dictionary<string, JsonElement> members, string name) =>
         members.TryGetValue(name, out var member) && member.ToString() is not ("" or "0" or "default");
 

@@ -12,7 +12,9 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
 
     private readonly SettingLines _lines = new(stream);
 
-    /// <summary>Lines inside a rejected value that look like settings: they are rejected too, by name.</summary>
+    /// <summary>
+    /// Pending errors, one for each line inside a rejected multi-line value that looks like a setting of its own.
+    /// </summary>
     private readonly Queue<RawEntry> _swallowed = [];
     private long _number;
 
@@ -76,7 +78,9 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         };
     }
 
-    /// <summary>JSON needs no quotes, even if it has a # or spans lines.</summary>
+    /// <summary>
+    /// Reads a value that begins with a bracket. JSON needs no quotes, even if it has a # or spans lines.
+    /// </summary>
     private async ValueTask<TextEntry> BracketedAsync(string first, CancellationToken cancellation)
     {
         var (lines, depth) = (new List<string> { first }, 0);
@@ -147,6 +151,9 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         };
     }
 
+    /// <summary>
+    /// Creates the error for a multi-line value, and queues one for each setting that it may have swallowed.
+    /// </summary>
     /// <param name="lines">The lines of the value, which were read last.</param>
     private FormatException Rejected(string why, List<string> lines)
     {
@@ -160,7 +167,9 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         return new(why);
     }
 
-    /// <summary>Unlike the last line of base64, which ends with its equals signs.</summary>
+    /// <summary>
+    /// Whether a line is NAME=value. The last line of base64, whose equals signs are only padding, does not count.
+    /// </summary>
     private static bool LooksLikeSetting(string line) => IsAssignment(line.TrimEnd('=', ' ', '\t'));
 
     /// <returns>Where the closing quote is; -1 if the value continues in the next line.</returns>

@@ -20,7 +20,8 @@ internal sealed class Export(
     public async Task<int> RunAsync(string prefix, CancellationToken cancellation)
     {
         await using var open = await Devices.OpenOutputAsync(terminal, file, cancellation);
-        // Where standard error leads into the export, the message of a failure must not follow a part of it.
+        // If standard error is redirected into the export, the data is buffered, so that an error message never follows
+        // a partial export.
         if (open is not null && terminal.Error != TextWriter.Null)
         {
             await WriteAsync(open, prefix, cancellation);

@@ -14,12 +14,12 @@ internal sealed class FailedLines(string? file, TextWriter error)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 
-    /// <summary>The number of reasons that are shown although they are also in the file.</summary>
+    /// <summary>How many rejected lines are shown on standard error in addition to being written to the file.</summary>
     private const int Shown = 5;
 
     private readonly Lock _gate = new();
 
-    /// <summary>Null: the records go to standard error.</summary>
+    /// <summary>The file for rejected lines; null if they go to standard error.</summary>
     public string? Path { get; private set; } = file is null ? null : file + ".kv-failed";
 
     public int Count { get; private set; }
@@ -46,7 +46,10 @@ internal sealed class FailedLines(string? file, TextWriter error)
         }
     }
 
-    /// <summary>The folder may be read-only: the other lines are imported all the same.</summary>
+    /// <summary>
+    /// Runs an operation on the file. If it fails, as in a read-only folder, the import continues and rejected lines go
+    /// to standard error.
+    /// </summary>
     private void Write(Action<string> write)
     {
         if (Path is null) return;

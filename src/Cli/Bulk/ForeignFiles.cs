@@ -13,7 +13,9 @@ internal static partial class ForeignFiles
 
     /// <param name="head">The first bytes of the file.</param>
     /// <param name="command">The command of kv that was given the file.</param>
-    /// <returns>What it is, to follow "The file is"; null if it is not recognized.</returns>
+    /// <returns>
+    /// A description with advice, which completes the sentence "The file is"; null if the file is not recognized.
+    /// </returns>
     public static string? Describe(ReadOnlySpan<byte> head, string command)
     {
         var text = Encoding.Latin1.GetString(head[..Math.Min(head.Length, HeadBytes)]);

@@ -13,7 +13,7 @@ internal interface IEntryReader
 /// Counts entries and skipped lines from 1: in a file with one entry a line, it is the number of the line.
 /// </param>
 /// <param name="Line">The line where it begins.</param>
-/// <param name="Json">Valid until the next one is read.</param>
+/// <param name="Json">The entry's JSON. The memory is valid until the next entry is read.</param>
 /// <param name="Problem">Why it cannot be read.</param>
 internal readonly record struct RawEntry(
     long Number, long Line, ReadOnlyMemory<byte> Json = default, string? Problem = null)
@@ -24,7 +24,7 @@ internal readonly record struct RawEntry(
     /// <summary>Everything but the key of an entry in a format other than JSON.</summary>
     public TextEntry? Text { get; init; }
 
-    /// <summary>What the JSON entries around it show.</summary>
+    /// <summary>The store that exported the entry, as inferred from it and its neighbors.</summary>
     public DumpOrigin Origin { get; init; }
 
     public bool IsBlank => Json.IsEmpty && Text is null && Problem is null;
@@ -32,6 +32,6 @@ internal readonly record struct RawEntry(
 
 internal sealed record TextEntry(string Value, string? ContentType = null, string? ExpiresAt = null)
 {
-    /// <summary>What the user may not expect of this entry; nulls are skipped.</summary>
+    /// <summary>Warnings for the user about how this entry was read; nulls are skipped.</summary>
     public IReadOnlyList<string?> Warnings { get; init; } = [];
 }

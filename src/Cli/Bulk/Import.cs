@@ -24,7 +24,9 @@ internal sealed class Import(
     private long _resumed, _storedAgain;
     private bool _isSaving = file is not null && !options.IsDryRun;
 
-    /// <summary>Each line has had one entry so far.</summary>
+    /// <summary>
+    /// Whether entry numbers have matched line numbers so far, so that messages can say "line" instead of "entry".
+    /// </summary>
     private bool _hasLines = true;
 
     private string Unit => _hasLines ? "line" : "entry";
@@ -176,7 +178,9 @@ internal sealed class Import(
         }
     }
 
-    /// <summary>An import works without its progress: only an interrupted one cannot be resumed.</summary>
+    /// <summary>
+    /// Saves the checkpoint. A failure is only a warning: the import continues, but cannot be resumed.
+    /// </summary>
     private void Tick(Checkpoint checkpoint, CompletedLines ended)
     {
         if (!_isSaving || ended.Done.Lines < _resumed) return;

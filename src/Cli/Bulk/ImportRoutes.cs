@@ -1,8 +1,8 @@
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// Which worker of an import puts a key, and at which server. If the servers are known by the names of their nodes, it
-/// is the key's owner, which saves a hop. A wrong guess costs only that hop: any node serves any key.
+/// Assigns each key of an import to a worker and a server. If the servers' node names are known, it picks the key's
+/// owner, which saves a hop. A wrong guess costs only that hop, since any node serves any key.
 /// </summary>
 internal sealed class ImportRoutes(ServerChoice servers, string? application)
 {
@@ -27,7 +27,7 @@ internal sealed class ImportRoutes(ServerChoice servers, string? application)
             : any;
     }
 
-    /// <summary>One request for each server, unless those would be too short to be worth it.</summary>
+    /// <summary>Splits lines into one batch per server, unless there are too few for that to pay off.</summary>
     public IEnumerable<(ImportLine[] Lines, ServerChoice Servers)> Divide(ImportLine[] lines) =>
         lines.Length < 2 * BatchSchedule.Concurrent * servers.Servers.Count
             ? [(lines, servers)]

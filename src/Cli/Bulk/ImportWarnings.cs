@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Reports what the user may not expect of an entry.</summary>
+/// <summary>Prints the warnings of an import, up to a limit for each kind.</summary>
 internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";

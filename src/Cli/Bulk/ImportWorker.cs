@@ -6,12 +6,12 @@ namespace OrleansKv.Cli.Bulk;
 /// Stores lines of an import, except those that an interrupted run has stored already, and those that would replace an
 /// entry of a sequence.
 /// </summary>
-/// <param name="resumed">The lines that an interrupted run has completed.</param>
-/// <param name="ended">Gets each line once.</param>
+/// <param name="resumed">The number of lines that an interrupted run has completed.</param>
+/// <param name="ended">Called once for each line, with its outcome.</param>
 internal sealed class ImportWorker(
     StoreClient client, ServerChoice servers, LinePuts puts, long resumed, Action<ImportLine, LineEnd> ended)
 {
-    /// <summary>A value that is only compared, to learn whether a head exists.</summary>
+    /// <summary>A dummy value for a comparison that only tests whether a sequence's counter (head) exists.</summary>
     private static readonly Value AnyHead = new("0"u8.ToArray(), Value.Json);
 
     private readonly StoredValues _stored = new(client, servers);
@@ -28,7 +28,7 @@ internal sealed class ImportWorker(
         var occupied = new List<ImportLine>();
         await PutAsync([.. earlier, .. lines.Where(line => line.Number > resumed)], occupied, cancellation);
         occupied = await DropStoredAsync(occupied, cancellation);
-        // Without a head, the key only looks like an entry, as a number with 20 digits does.
+        // A key that ends in 20 digits belongs to a sequence only if that sequence's counter (its head) exists.
         string[] heads = [.. occupied.Select(HeadOf).Distinct().Where(head => Key.TryCreate(head, out _, out _))];
         var found = await _stored.CompareAsync([.. heads.Select(head => (head, AnyHead))], cancellation);
         var sequences = heads.Where((_, i) => found[i] != Stored.Nothing).ToHashSet();
@@ -45,7 +45,10 @@ internal sealed class ImportWorker(
         return [.. lines.Where((_, i) => found[i] != Stored.Same)];
     }
 
-    /// <param name="occupied">Gets the lines whose keys exist and end with a position. Null: they are replaced.</param>
+    /// <param name="occupied">
+    /// Collects the lines that were not written because their keys exist and look like sequence entries. If null, such
+    /// keys are overwritten.
+    /// </param>
     private Task PutAsync(List<ImportLine> lines, List<ImportLine>? occupied, CancellationToken cancellation)
     {
         if (lines.Count == 0) return Task.CompletedTask;

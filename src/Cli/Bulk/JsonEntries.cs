@@ -3,9 +3,8 @@ using System.Text.Json;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// The JSON values of a stream, one after the other or in an array, with line breaks anywhere. What is not JSON affects
-/// only its own line, or the lines of its own entry. The array may be the member "kvs" of an answer of etcd, which is
-/// one object of any length.
+/// Reads JSON entries from a stream, concatenated or in an array, with line breaks anywhere. Invalid JSON affects only
+/// its own line or entry. The array may be the "kvs" property of an etcd response, which is one object of any length.
 /// </summary>
 internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxBytes) : IEntryReader
 {
@@ -20,7 +19,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     private long _number;
     private long _line = 1;
 
-    /// <summary>Characters before the next one in its line.</summary>
+    /// <summary>The zero-based column of the next byte to read.</summary>
     private int _column;
 
     /// <summary>Whether something other than white space was in the current line.</summary>
@@ -29,10 +28,14 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     private bool _isInArray;
     private long _arrays;
 
-    /// <summary>Where to continue in the answer of etcd after its array; null outside of one.</summary>
+    /// <summary>
+    /// The parser state for reading the rest of an etcd response after its "kvs" array; null outside such an array.
+    /// </summary>
     private JsonReaderState? _answer;
 
-    /// <summary>What the top of the current value has of such an answer.</summary>
+    /// <summary>
+    /// The top-level properties seen in the current value, which tell whether it is an etcd response.
+    /// </summary>
     private Seen _seen;
 
     [Flags]
@@ -43,7 +46,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         Kvs = 2,
         More = 4,
 
-        /// <summary>A member that no answer has.</summary>
+        /// <summary>A property that never occurs in an etcd response.</summary>
         Other = 8,
     }
 
@@ -78,7 +81,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return new(++_number, _line, default, "the array has no end: the file may be cut off");
     }
 
-    /// <summary>Skips what may be between two entries.</summary>
+    /// <summary>
+    /// Skips one separator between entries, such as a space, comma or bracket. Returns false if there is none.
+    /// </summary>
     private async ValueTask<bool> IsBetweenAsync(CancellationToken cancellation)
     {
         switch (_buffer[_begin])
@@ -108,7 +113,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return true;
     }
 
-    /// <returns>Null for the parts of an answer of etcd that are around its entries.</returns>
+    /// <returns>The next entry; null if only the envelope of an etcd response was read.</returns>
     private async ValueTask<RawEntry?> ReadAsync(CancellationToken cancellation)
     {
         _isUsed = true;
@@ -146,7 +151,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return _seen.HasFlag(Seen.More) ? new(++_number, line, default, Truncated) : null;
     }
 
-    /// <returns>Whether the entry is complete, or the entries of an answer begin; otherwise more is needed.</returns>
+    /// <returns>
+    /// True if the entry is complete or the "kvs" array of an etcd response begins; false if more input is needed.
+    /// </returns>
     /// <exception cref="JsonException">It is not JSON.</exception>
     private bool Advance(bool isLast, ref JsonReaderState state, ref int length)
     {
@@ -161,7 +168,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return isComplete;
     }
 
-    /// <summary>Notes a token at the top of what may be an answer of etcd.</summary>
+    /// <summary>
+    /// Records a top-level token of a possible etcd response, and returns whether it opens the "kvs" array.
+    /// </summary>
     private bool BeginsEntries(ref Utf8JsonReader reader)
     {
         if (reader.TokenType == JsonTokenType.PropertyName)
@@ -231,8 +240,8 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     }
 
     /// <summary>
-    /// The parser begins an unfinished token again each time. To keep that linear, a long one is read until it has
-    /// doubled, or until a line with text has ended: a slow input may pause there.
+    /// Reads more input for an unfinished token. The parser rescans such a token each time, so to keep the cost linear,
+    /// a long one is read until it has doubled, or until a line with text ends, where slow input may pause.
     /// </summary>
     /// <param name="parsed">The bytes of the entry before the token.</param>
     /// <returns>False if the stream has no more bytes.</returns>

@@ -16,10 +16,14 @@ internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
     public int ValueBytes => Entry.Value.Bytes.Length;
 }
 
-/// <summary>Puts lines of different keys in one request, and again alone those that it did not store.</summary>
+/// <summary>
+/// Writes lines with distinct keys in one batch, and retries individually those that the batch did not store.
+/// </summary>
 internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, StoreClock clock)
 {
-    /// <summary>If a node refuses even so few lines together, they are sent one by one.</summary>
+    /// <summary>
+    /// The batch size at which splitting stops: if a node refuses a batch this small, its lines are sent one by one.
+    /// </summary>
     public const int ShortBatch = 16;
 
     private sealed record Put(ImportLine Line, PreparedOperation Operation);
@@ -50,7 +54,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
     {
         if (left <= TimeSpan.Zero) return null;
         var isNever = left is null || left > Limits.TimeToLive; // as in the client's cache: the year 9999 means never
-        // Both requests have the same key, so that a line is stored once.
+        // The batch and an individual retry share this idempotency key, so the line is stored only once.
         return new()
         {
             IdempotencyKey = Guid.NewGuid().ToString("N"),
@@ -86,7 +90,9 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
         return reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
     }
 
-    /// <summary>Stores the head of a sequence, unless the sequence is past that position.</summary>
+    /// <summary>
+    /// Raises the counter (head) of a sequence to the imported position, unless it is already there or beyond.
+    /// </summary>
     private async Task<LineEnd> AdvanceAsync(
         ImportLine head, WriteOptions options, ServerChoice servers, CancellationToken cancellation)
     {
@@ -98,7 +104,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
         var current = new Value(reply.Body, Value.Json);
         if (!reply.Succeeded || !SequenceKeys.Advances(saved, current)) return EndOf(head, reply);
         if (options.Condition == Condition.Absent && SequenceKeys.PositionIn(current) is null) return LineEnd.Kept;
-        // A compare-and-set could lose to busy pushes forever. With them, an increment only skips a few positions.
+        // A compare-and-set could lose to concurrent pushes forever. An increment at worst skips a few positions.
         return EndOf(head, await SendAsync(SequenceKeys.PositionIn(current) is { } position
             ? new BatchOperation.Increment(head.Key, SequenceKeys.PositionIn(saved)!.Value - position)
             : new BatchOperation.Set(head.Key, saved, WriteOptions.IfRevision(reply.Revision!.Value))));
@@ -118,14 +124,15 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
 }
 
 /// <summary>
-/// The lines of some of the keys, in their order. A slow input is not waited for: what has arrived is taken.
+/// The bounded queue of lines for one import worker. The worker takes whatever has arrived, without waiting for a full
+/// batch.
 /// </summary>
 internal sealed class ImportLane : IDisposable
 {
-    /// <summary>Lines in one request, and lines that wait for the next.</summary>
+    /// <summary>The maximum number of lines in one request, and the capacity of the queue.</summary>
     private const int Lines = 256;
 
-    /// <summary>A request ends after so many bytes of values. With the longest value this bounds memory.</summary>
+    /// <summary>The total size of values at which a request ends and the queue blocks. This bounds memory.</summary>
     private const int Bytes = 512 * 1024;
 
     private readonly Channel<ImportLine> _lines = Channel.CreateBounded<ImportLine>(Lines);

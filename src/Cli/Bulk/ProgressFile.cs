@@ -15,7 +15,7 @@ internal static class ProgressFile
 #pragma warning restore RS0030
     }
 
-    /// <summary>Called at the end: what is left of an older progress must not be resumed.</summary>
+    /// <summary>Deletes the progress file after a completed run, so that a later run does not resume from it.</summary>
     public static void Delete(string path)
     {
         try
@@ -33,14 +33,14 @@ internal static class ProgressFile
 /// Which cluster answers: an interrupted import or restore is resumed only in the same one, with the same
 /// application, and only if it was not cleared since.
 /// </summary>
-/// <param name="ClearEpoch">The newest that any of the servers knows.</param>
+/// <param name="ClearEpoch">The highest clear counter that any of the servers reports.</param>
 internal sealed record ClusterIdentity(string Id, long ClearEpoch)
 {
     /// <exception cref="CliException">No server answered in time.</exception>
     public static async Task<ClusterIdentity> AskAsync(
         StoreClient client, ServerChoice servers, TimeProvider time, CancellationToken cancellation)
     {
-        // With retries, and with the usual message if there is no answer.
+        // Unlike the status queries below, this request retries, and fails with the usual message if no server answers.
         await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/cluster"), cancellation);
         using var nodes = new NodeClient(time, client.Access);
         var statuses = new List<ClusterStatus>();

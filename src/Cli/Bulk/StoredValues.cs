@@ -12,10 +12,13 @@ internal enum Stored
 }
 
 /// <summary>Compares entries of a file with the store, by their bytes and media types.</summary>
-/// <param name="application">Null: that of the client.</param>
+/// <param name="application">The application whose keys are read; null for the client's own.</param>
 internal sealed class StoredValues(StoreClient client, ServerChoice servers, string? application = null)
 {
-    /// <summary>The head of a sequence is the same as long as it is not behind the entry.</summary>
+    /// <summary>
+    /// Compares each entry with the stored value. A sequence counter (head) also counts as the same if the stored one
+    /// is ahead.
+    /// </summary>
     /// <exception cref="CliException">No server answered.</exception>
     public async Task<Stored[]> CompareAsync(
         IReadOnlyList<(string Key, Value Value)> entries, CancellationToken cancellation)
@@ -50,7 +53,9 @@ internal sealed class StoredValues(StoreClient client, ServerChoice servers, str
             ? Stored.Same
             : Stored.Other;
 
-    /// <returns>Null for each entry that the batch leaves open.</returns>
+    /// <returns>
+    /// The result for each entry; null where the batch is inconclusive, so that a single get is needed.
+    /// </returns>
     private async Task<Stored?[]> CompareInBatchAsync(
         IReadOnlyList<(string Key, Value Value)> entries, CancellationToken cancellation)
     {

@@ -8,7 +8,9 @@ namespace OrleansKv.Cli.Bulk;
 /// field that is not ASCII decides, and a later one that contradicts it is rejected. The file is split into fields as
 /// Latin-1, which keeps every byte.
 /// </summary>
-/// <param name="isUtf8">The file says so by a byte order mark, or was converted from UTF-16.</param>
+/// <param name="isUtf8">
+/// Whether the text is known to be UTF-8, because it has a byte order mark or was converted from UTF-16.
+/// </param>
 internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
 {
     private static readonly Encoding Windows1252 = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
@@ -18,11 +20,11 @@ internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
     public static StreamReader Open(Stream stream) =>
         new(stream, Encoding.Latin1, detectEncodingFromByteOrderMarks: false, bufferSize: 64 * 1024);
 
-    /// <summary>A byte order mark also begins each file that was appended.</summary>
+    /// <summary>Removes a leading byte order mark. Concatenated files can have one on any line.</summary>
     public static string WithoutMark(string raw) =>
         raw.StartsWith("\u00EF\u00BB\u00BF", StringComparison.Ordinal) ? raw[3..] : raw;
 
-    /// <summary>Decodes text for a message; the result decides nothing.</summary>
+    /// <summary>Decodes text for a message, without affecting the detection of the file's encoding.</summary>
     public static string Show(string raw)
     {
         var bytes = Encoding.Latin1.GetBytes(raw);

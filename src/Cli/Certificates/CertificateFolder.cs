@@ -37,7 +37,7 @@ internal sealed class CertificateFolder(string folder)
     public X509Certificate2Collection Authorities() =>
         Has(Authority) ? Open(CertificateOf(Authority)).Certificates() : [];
 
-    /// <summary>The CA that issues: the one in ca.crt that ca.key belongs to.</summary>
+    /// <summary>Loads the CA that signs new certificates: the one in ca.crt that matches ca.key.</summary>
     public KeyedCertificate AuthorityWithKey()
     {
         if (!Has(Authority)) throw MissingAuthority();
@@ -85,7 +85,10 @@ internal sealed class CertificateFolder(string folder)
         $"{CertificateOf(Authority)} is missing, but the other files there show that the cluster has a CA: copy ca.crt "
         + "back, for example from a node. To start over with a new CA, move the whole folder away.");
 
-    /// <summary>Two commands that write a CA at the same time would overwrite each other's key.</summary>
+    /// <summary>
+    /// Takes an exclusive lock on the CA's files. Two commands that write a CA at the same time would overwrite each
+    /// other's key.
+    /// </summary>
     private FileStream Lock()
     {
         Home.MakePrivate(Path);

@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Certificates;
 /// <summary>Makes the certificates of a cluster: its authority (CA), and those that the CA issues.</summary>
 internal static class CertificateMaker
 {
-    /// <summary>Clocks may differ by this much when a certificate is used for the first time.</summary>
+    /// <summary>How far a new certificate is backdated, so that machines with slow clocks accept it.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromHours(1);
 
     private static readonly OidCollection ServerAndClient =
@@ -17,7 +17,7 @@ internal static class CertificateMaker
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN=OrleansKv CA of {cluster}", key, HashAlgorithmName.SHA256);
-        // It issues certificates, but no authorities.
+        // With a path length of 0, this CA cannot issue intermediate CAs.
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, critical: true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));

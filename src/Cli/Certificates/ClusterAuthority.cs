@@ -4,14 +4,16 @@ using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Certificates;
 
-/// <summary>What 'kv certs' does, for the cluster of a home.</summary>
+/// <summary>Creates and renews the certificates of the locally configured cluster, for 'kv certs'.</summary>
 internal sealed class ClusterAuthority(Terminal terminal, Home home)
 {
     private const int AuthorityDays = 3650;
 
     private static readonly string[] ThisMachine = ["localhost", "127.0.0.1", "::1"];
 
-    /// <summary>A node listens there; no client calls it so.</summary>
+    /// <summary>
+    /// Wildcard addresses. A node may listen on them, but no client connects to them, so certificates omit them.
+    /// </summary>
     private static readonly string[] Unspecified = [$"{IPAddress.Any}", $"{IPAddress.IPv6Any}"];
 
     private readonly ClusterFile _cluster = home.Cluster();
@@ -28,8 +30,8 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
             + "letters, digits and hyphens.");
 
     /// <summary>
-    /// The credentials for a change of nodes, which may take the rights from every node's certificate that is here.
-    /// With the key of the CA, kv shows a client certificate instead, which exists only in memory.
+    /// Returns the credentials for adding or removing nodes. Such a change may revoke the rights of every node
+    /// certificate on this machine, so if the CA's key is available, kv uses an in-memory client certificate instead.
     /// </summary>
     public static Access AsOperator(Terminal terminal, Home home, Access access)
     {
@@ -108,8 +110,8 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
     private static string FileOf(CertificateOwner owner) => owner.IsClient ? $"client-{owner.Name}" : owner.Name;
 
     /// <summary>
-    /// How HTTP clients may call the node; they compare the address with the certificate. A new certificate keeps the
-    /// names of the one that it replaces, because --host may have added some.
+    /// Returns the host names and addresses for a node's certificate, which HTTP clients verify. It keeps those of the
+    /// previous certificate, because --host may have added some.
     /// </summary>
     private IEnumerable<string> HostsOf(CertificateOwner node) =>
         new[] { new Uri($"https://{_cluster.Nodes[node.Name].Http}").IdnHost }.Concat(_cluster.Hosts ?? [])

@@ -5,14 +5,14 @@ using System.Text.Json.Nodes;
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
-/// Changes one value in the cluster file of a home; other options and their comments stay as they are. The file is
-/// replaced in one step, because running nodes read it.
+/// Changes one value in the local cluster file, preserving other options and their comments. The file is replaced
+/// atomically, because running nodes read it.
 /// </summary>
 internal static class ClusterFileEdit
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, NewLine = "\n" };
 
-    /// <summary>Lists new nodes, at free ports.</summary>
+    /// <summary>Adds nodes to the cluster file, and assigns free ports to them.</summary>
     public static void Add(Home home, IEnumerable<string> names, Func<int, bool> isFree)
     {
         foreach (var name in names)

@@ -2,7 +2,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Clusters;
 
-/// <summary>A target with the client that talks to it.</summary>
+/// <summary>The servers that a command uses, the client that talks to them, and the local cluster's folder.</summary>
 internal sealed record Connection(Home Home, ServerChoice Servers, StoreClient Client) : IDisposable
 {
     public void Dispose()

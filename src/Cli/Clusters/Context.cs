@@ -25,7 +25,7 @@ internal sealed record Context(
 }
 
 /// <summary>The contexts of this user, and which one is in use.</summary>
-/// <param name="Current">Null: the cluster on this machine.</param>
+/// <param name="Current">The name of the context in use; null for the cluster on this machine.</param>
 internal sealed record ContextFile(string? Current, SortedDictionary<string, Context> Contexts)
 {
     /// <summary>contexts.json in the user's configuration folder; null if the user has none.</summary>
@@ -73,14 +73,14 @@ internal sealed record ContextFile(string? Current, SortedDictionary<string, Con
 [JsonSerializable(typeof(ContextFile))]
 internal sealed partial class ContextJson : JsonSerializerContext;
 
-/// <summary>What users may call a node of a cluster whose addresses are known.</summary>
+/// <summary>Resolves the name that a user gives for a node to one of the known servers.</summary>
 internal static class ServerNames
 {
     /// <summary>
-    /// By its letter, URL or host:port; or by its host, or the first part of that, if no other node has the same. One
-    /// letter is never short for a host: it is a node, perhaps of another cluster.
+    /// Finds a node by its letter, URL or host:port, or else by its host or the host's first label, if that is unique.
+    /// A single letter never abbreviates a host, because it names a node, perhaps of another cluster.
     /// </summary>
-    /// <returns>Null if no node is called so.</returns>
+    /// <returns>The server; null if none matches.</returns>
     public static Server? Find(IReadOnlyList<Server> known, string name) =>
         known.FirstOrDefault(server => Is(server.Name, name) || Is(server.Address, name.TrimEnd('/')))
         ?? Only(known, server => Is(HostOf(server).Host, name))

@@ -6,12 +6,12 @@ using OrleansKv.Cli.Http;
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
-/// The nodes of the cluster of a context. Most commands end within milliseconds, so the last status is kept in a file:
-/// the next command finds the other nodes there if the servers of the context are down.
+/// Discovers the other nodes of a named cluster (a context). Most commands end within milliseconds, so the last status
+/// is cached in a file, where the next command finds the other nodes if the configured servers are down.
 /// </summary>
 internal sealed class ContextServers : IMoreServers
 {
-    /// <summary>A command that finds an older file asks for the status, which costs it one more request.</summary>
+    /// <summary>The age at which the cached status is refreshed, which costs the command one more request.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
     private readonly Attempts _attempts;
@@ -45,7 +45,10 @@ internal sealed class ContextServers : IMoreServers
 
     private bool IsStale => (_attempts.Time.GetUtcNow() - _saved).Duration() > MaxAge;
 
-    /// <summary>Named after the servers, so that a context that is added again with others starts afresh.</summary>
+    /// <summary>
+    /// Returns the path of the cache file. Its name is a hash of the servers, so a context that is added again with
+    /// other servers starts without a cache.
+    /// </summary>
     /// <returns>Null if the user has no folder for it.</returns>
     public static string? PathOf(IEnumerable<Server> given, Func<string, string?> environment)
     {
@@ -73,7 +76,8 @@ internal sealed class ContextServers : IMoreServers
         try
         {
             Home.MakePrivate(Path.GetDirectoryName(_path)!);
-            // Without the keys that a comparison has found. Not synced, and a file that is cut short is ignored.
+            // The result of 'kv verify' is omitted, since it names keys. No sync is needed: a truncated file is
+            // ignored.
             File.WriteAllBytes(_path, JsonSerializer.SerializeToUtf8Bytes(
                 view.Status! with { Verification = null }, StatusJson.Default.ClusterStatus));
         }

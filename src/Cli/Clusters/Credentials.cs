@@ -1,12 +1,12 @@
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
-/// Finds what a command shows to nodes with TLS. A secret is never an argument: every user of a machine sees the
-/// arguments of its processes.
+/// Finds the credentials with which a command authenticates to nodes over TLS. Secrets are never passed as arguments,
+/// because all users of a machine can see those.
 /// </summary>
 internal static class Credentials
 {
-    /// <param name="certificates">The folder with the certificates of the home's cluster; null if it has none.</param>
+    /// <param name="certificates">The folder with the certificates of the local cluster; null if it has none.</param>
     /// <param name="nodes">The nodes in the cluster file: the certificate of a removed node has no rights.</param>
     /// <exception cref="CliException">A file that the user named cannot be used.</exception>
     public static Access Find(
@@ -40,14 +40,20 @@ internal static class Credentials
     private static string? Named(Func<string, string?> environment, string name) =>
         environment(name) is { Length: > 0 } value ? value : null;
 
-    /// <returns>Reads the files again at each call, since a watch or a lock may outlive a certificate.</returns>
+    /// <returns>
+    /// A provider of a node's certificate; null if none is readable. It reads the files on each call, since a watch or
+    /// a lock may outlive a certificate.
+    /// </returns>
     private static Func<KeyedCertificate>? OfAnyNode(string? folder, IEnumerable<string> listed)
     {
         if (folder is null || OfNode(folder, listed) is not { } newest) return null;
         return () => newest = OfNode(folder, listed) ?? newest;
     }
 
-    /// <summary>Anyone who can read the key of a node may do everything, and needs no token on its machine.</summary>
+    /// <summary>
+    /// Loads the first node certificate whose private key is readable. Anyone who can read the key of a node may do
+    /// everything, and needs no token on its machine.
+    /// </summary>
     private static KeyedCertificate? OfNode(string folder, IEnumerable<string> listed)
     {
         var all = Enumerable.Range('A', NodeId.Last).Select(letter => $"{(char)letter}");
@@ -59,7 +65,7 @@ internal static class Credentials
             }
             catch (IOException)
             {
-                // Another user's: this one needs a token.
+                // The files may belong to another user. If no node's key is readable, the caller needs a token.
             }
         return null;
     }

@@ -32,21 +32,23 @@ internal sealed class Home(string folder, bool isNamed = false)
 
     private string StandalonePath => Path.Combine(Folder, "standalone");
 
-    /// <summary>How this user proves who they are to the nodes of the home.</summary>
+    /// <summary>This user's credentials for the nodes, loaded on first use.</summary>
     public Access Access => _access ??= FindAccess(this);
 
     private Func<Home, Access> FindAccess { get; init; } = _ => Access.None;
 
-    /// <summary>Null if the cluster file has no "tls".</summary>
+    /// <summary>The folder with the cluster's certificates; null if the cluster file has no "tls".</summary>
     public string? CertificateFolder =>
         Existing()?.Tls is { } tls ? Path.GetFullPath(tls.FolderBeside(ConfigurationPath)) : null;
 
     public PidFile PidFile(string node) => new(Path.Combine(Folder, node + ".pid"));
 
-    /// <summary>$KV_HOME, or the usual one of the clone or the tool.</summary>
+    /// <summary>
+    /// Locates the local cluster's folder: $KV_HOME, or else the default of the repository clone or the installed tool.
+    /// </summary>
     /// <param name="caFile">The value of --ca; null: it was not given.</param>
     /// <param name="tokenFile">The value of --token-file; null: it was not given.</param>
-    /// <param name="context">Its credentials are used instead of those of the home.</param>
+    /// <param name="context">A named cluster whose credentials are used instead of the local cluster's.</param>
     public static Home Of(
         Terminal terminal, string? caFile = null, string? tokenFile = null, Context? context = null)
     {
@@ -62,7 +64,7 @@ internal sealed class Home(string folder, bool isNamed = false)
         };
     }
 
-    /// <returns>This path, with a number if it exists.</returns>
+    /// <returns>The path itself if it is unused; otherwise the path with a number appended.</returns>
     public static string FreeName(string path)
     {
         var free = path;
@@ -78,7 +80,7 @@ internal sealed class Home(string folder, bool isNamed = false)
         else Directory.CreateDirectory(folder, owner);
     }
 
-    /// <returns>Null if the home has no cluster file.</returns>
+    /// <returns>The parsed cluster file; null if there is none.</returns>
     /// <exception cref="CliException">The file is not valid.</exception>
     public ClusterFile? Existing()
     {
@@ -93,7 +95,7 @@ internal sealed class Home(string folder, bool isNamed = false)
     }
 
     /// <summary>
-    /// The cluster of this home; in the default home without a cluster, the default addresses.
+    /// Reads the cluster file. If there is none and KV_HOME is not set, returns a cluster at the default addresses.
     /// </summary>
     /// <exception cref="CliException">KV_HOME names a folder without a cluster.</exception>
     public ClusterFile Cluster()
@@ -105,10 +107,11 @@ internal sealed class Home(string folder, bool isNamed = false)
             + "commands on keys reach another cluster with --server host:port.");
     }
 
+    /// <summary>Creates the cluster file, or checks that the existing one matches the given options.</summary>
     /// <param name="basePort">The port given by the user; null: the default.</param>
     /// <param name="membership">The value of --membership; null if there is none.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: a new cluster gets none.</param>
-    /// <param name="nodes">How many the user wants; null: no wish.</param>
+    /// <param name="nodes">The number of nodes; null if the user did not specify it.</param>
     /// <exception cref="CliException">A cluster already exists, with other ports, nodes or membership.</exception>
     public ClusterFile MakeCluster(
         int? basePort, string? membership = null, Func<int, bool>? isFree = null, int? nodes = null)
@@ -152,7 +155,9 @@ internal sealed class Home(string folder, bool isNamed = false)
             $"systemd runs the node of this machine: use 'systemctl start {Service}', or stop or restart.");
     }
 
-    /// <summary>One kv at a time starts or stops nodes here: two would overwrite each other's pid files.</summary>
+    /// <summary>
+    /// Locks the folder while nodes are started or stopped. Two kv processes would overwrite each other's pid files.
+    /// </summary>
     public IDisposable Lock()
     {
         RefuseIfService();

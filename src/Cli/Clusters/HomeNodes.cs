@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Cli.Clusters;
 
-/// <summary>The nodes of a home: those of a new cluster, and how kv calls them.</summary>
+/// <summary>Assigns addresses to the nodes of a local cluster, and derives their URLs from the cluster file.</summary>
 internal static class HomeNodes
 {
     public const int UsualCount = 3;
@@ -37,8 +37,8 @@ internal static class HomeNodes
     }
 
     /// <summary>
-    /// The addresses of one more node: at the ports of its letter, or the next free ones. It has the same kinds of
-    /// ports as the first node.
+    /// Chooses the addresses for an additional node: the base ports plus the offset of its letter, or the next free
+    /// ones. It gets the same kinds of ports as the first node.
     /// </summary>
     /// <exception cref="CliException">None are free.</exception>
     public static NodeAddress Further(ClusterFile file, string name, Func<int, bool> isFree)
@@ -79,8 +79,8 @@ internal static class HomeNodes
         new[] { node.Http, node.Peer, node.Silo, node.Gateway, node.Redis }.OfType<string>().Select(PortOf);
 
     /// <summary>
-    /// 63 above the HTTP ports: within the range of the cluster and away from round numbers, where other clusters
-    /// begin. If one is taken, they are 73, 83 or 93 above, or there are none.
+    /// Finds the first of a run of free Redis ports: 63 above the base port, or else 73, 83 or 93; null if all are
+    /// taken. These are within the cluster's port range and away from round numbers, where other clusters begin.
     /// </summary>
     private static int? FirstRedisPort(int basePort, Func<int, bool> isFree, int count)
     {

@@ -13,8 +13,8 @@ internal sealed class Installation(Func<string, string?> environment)
     public string Command => _clone is null ? "kv" : "./kv";
 
     /// <summary>
-    /// The folder of the local cluster: .kv in the clone, for those who may write there. The tool has one for each
-    /// user, because it runs from every folder, and must find the same nodes from each of them.
+    /// The default folder of the local cluster: .kv in the repository clone, if that is writable. Otherwise each user
+    /// has one, so that the installed tool finds the same nodes from any working directory.
     /// </summary>
     public string Home
     {
@@ -27,6 +27,7 @@ internal sealed class Installation(Func<string, string?> environment)
         }
     }
 
+    /// <summary>The path of the server's assembly.</summary>
     /// <exception cref="CliException">It was not built.</exception>
     public string NodeProgram
     {
@@ -44,11 +45,11 @@ internal sealed class Installation(Func<string, string?> environment)
         }
     }
 
-    /// <summary>This program's folder among the user's files of one kind.</summary>
+    /// <summary>Returns the orleanskv folder within the user's configuration, data or state directory.</summary>
     /// <param name="variable">The variable of the XDG specification that names the folder for this kind.</param>
     /// <param name="usual">The folder without that variable, below the user's home.</param>
-    /// <param name="onWindows">The variable that names it there.</param>
-    /// <returns>Null if the user has no home, as some services.</returns>
+    /// <param name="onWindows">The environment variable that names the directory on Windows.</param>
+    /// <returns>Null if the user has no home directory, as with some service accounts.</returns>
     public static string? UserFolder(
         Func<string, string?> environment, string variable, string usual, string onWindows)
     {

@@ -2,7 +2,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Clusters;
 
-/// <summary>The nodes in the cluster file of the home, which is read again when one of them fails.</summary>
+/// <summary>The nodes in the local cluster file, which is read again when one of them fails.</summary>
 internal sealed class LocalServers(Home home) : IMoreServers
 {
     public IReadOnlyList<Server> Known { get; private set; } = [];

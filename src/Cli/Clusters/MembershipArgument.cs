@@ -12,7 +12,9 @@ internal static class MembershipArgument
         "--membership takes quorum, sqlite, or a PostgreSQL connection string in quotes: "
         + "'Host=db;Username=kv;Password=...;Database=kv', or postgres://kv:...@db/kv with a percent-encoded password.";
 
-    /// <summary>The form in the cluster file, without the connection string.</summary>
+    /// <summary>
+    /// A PostgreSQL membership setting as messages show it, with a placeholder for the connection string.
+    /// </summary>
     public const string Hidden = """{ "invariant": "Npgsql", "connectionString": "Host=..." }""";
 
     /// <returns>Null for a membership in the store itself.</returns>

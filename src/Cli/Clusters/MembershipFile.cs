@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
-/// The SQLite file with the membership of the silos in a home, membership.db, for Orleans clients that read it. The
-/// nodes need its absolute path, so cluster.json is corrected after the home was moved or copied.
+/// The SQLite file membership.db, which holds the silo membership of a local cluster for Orleans clients that read it.
+/// The nodes need its absolute path, so cluster.json is corrected after the cluster's folder is moved or copied.
 /// </summary>
 internal static class MembershipFile
 {
@@ -19,8 +19,8 @@ internal static class MembershipFile
         Sqlite, new DbConnectionStringBuilder { [Source] = Path.Combine(home, Name) }.ConnectionString);
 
     /// <summary>
-    /// Names this home's own file if cluster.json names that of another home, or one in a folder that no longer exists.
-    /// Everything else in cluster.json stays as it is.
+    /// Points cluster.json at the membership.db beside it, if it names that of another cluster folder or of a folder
+    /// that no longer exists. Nothing else in the file changes.
     /// </summary>
     public static void Correct(Home home)
     {
@@ -44,7 +44,7 @@ internal static class MembershipFile
             || (!File.Exists(file) && File.Exists(Path.Combine(home, Name)));
     }
 
-    /// <returns>Null if there is more in it than the path of a file.</returns>
+    /// <returns>The file path in the connection string; null if the string has other settings too.</returns>
     private static string? PathIn(string connection)
     {
         try

@@ -42,7 +42,8 @@ internal sealed class PidFile(string path)
     public void Delete() => File.Delete(path);
 
     /// <summary>
-    /// A text that no other process with this id can have; null if there is no such process or it is a zombie.
+    /// Returns the start time of a process, which distinguishes it from others with the same id; null if it does not
+    /// exist or is a zombie.
     /// </summary>
     private static string? Start(int pid) => OperatingSystem.IsLinux() ? LinuxStart(pid) : OtherStart(pid);
 
@@ -80,15 +81,16 @@ internal sealed class PidFile(string path)
 }
 
 /// <summary>
-/// Tells the nodes of a home from those of another one: a home that was copied while its nodes ran has their pid files.
+/// Checks which cluster folder a node process belongs to. A folder that was copied while its nodes ran has the
+/// original's pid files.
 /// </summary>
 internal static class HomeProcess
 {
     private const int LongestPath = 4096;
 
     /// <summary>
-    /// Whether the process uses this data folder. Its command line names the folder that it was started with; after a
-    /// home was moved, that one no longer exists.
+    /// Whether the process uses this data folder, judging by its command line. Also true if that is unknown, or names a
+    /// folder that no longer exists, as after a move.
     /// </summary>
     public static bool Uses(int pid, string data)
     {
@@ -97,7 +99,7 @@ internal static class HomeProcess
             || RealPath(named) == RealPath(data);
     }
 
-    /// <returns>Null if it is not known.</returns>
+    /// <returns>The process's --data argument; null if it is unknown.</returns>
     private static string? DataFolderOf(int pid)
     {
         try
@@ -112,7 +114,7 @@ internal static class HomeProcess
         }
     }
 
-    /// <summary>Without symbolic links. A path that cannot be resolved stays as it is.</summary>
+    /// <summary>Resolves the symbolic links in a path, or returns the path unchanged if that fails.</summary>
     private static string RealPath(string path)
     {
         var found = new byte[LongestPath];

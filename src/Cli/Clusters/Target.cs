@@ -7,7 +7,9 @@ namespace OrleansKv.Cli.Clusters;
 /// <param name="Home">The local cluster, with the credentials for the target.</param>
 internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
 {
-    /// <summary>No server was named: the nodes in the cluster file, whose processes are known here.</summary>
+    /// <summary>
+    /// Whether the target is all nodes in the local cluster file, because no server or context was named.
+    /// </summary>
     public bool IsWholeLocalCluster { get; private init; }
 
     /// <summary>Whether commands may also use the other nodes of the cluster, and those that it gets later.</summary>
@@ -20,8 +22,8 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     public const char Separator = ',';
 
     /// <summary>
-    /// The first of: --server, --context, KV_SERVERS, KV_CONTEXT, the context in use, the local cluster. The
-    /// credentials of a context are used only for the servers of that context.
+    /// Chooses the target from the first of these that is set: --server, --context, KV_SERVERS, KV_CONTEXT, the context
+    /// in use, the local cluster. A context's credentials are used only for its own servers.
     /// </summary>
     public static Target Of(Terminal terminal, TargetOptions options)
     {
@@ -45,14 +47,14 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     }
 
     /// <summary>The context that applies without --context.</summary>
-    /// <returns>Null: none, so the local cluster.</returns>
+    /// <returns>The context's name; null for the local cluster.</returns>
     public static string? InUse(Func<string, string?> environment)
     {
         var name = environment("KV_CONTEXT") is { Length: > 0 } named ? named : ContextFile.Read(environment).Current;
         return name == Context.Local ? null : name;
     }
 
-    /// <returns>Null unless it <see cref="Follows"/>.</returns>
+    /// <returns>A source of further nodes to fail over to; null unless <see cref="Follows"/> is set.</returns>
     public IMoreServers? More(Terminal terminal) => !Follows ? null
         : Name is null ? new LocalServers(Home)
         : new ContextServers(Servers.Servers, Home.Access, terminal);

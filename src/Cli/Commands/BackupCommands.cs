@@ -7,7 +7,7 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>backup, restore and recover.</summary>
+/// <summary>Defines the commands 'backup', 'restore' and 'recover'.</summary>
 internal static class BackupCommands
 {
     public static IEnumerable<Command> All(Terminal terminal)
@@ -116,7 +116,7 @@ internal static class BackupCommands
         return command;
     }
 
-    /// <summary>A dry run does not wait for a cluster that is down.</summary>
+    /// <summary>The retry policy of a dry run, which does not wait for a cluster that is down.</summary>
     private static RetryPolicy Brief(double? seconds) =>
         new() { Deadline = TimeSpan.FromSeconds(seconds ?? 3), RefusedPatience = TimeSpan.Zero };
 
@@ -166,7 +166,7 @@ internal static class BackupCommands
                 (null, null, true) => throw CliException.Usage("--replace needs --key or --prefix."),
                 ({ } key, null, var replaces) => new(key, IsPrefix: false, replaces, isDryRun),
                 (null, "", _) => throw CliException.Usage("--prefix is empty. If you mean every key, write '*'."),
-                // Reminders and streams must follow the states, which only a whole restore ensures.
+                // Reminders and streams must be restored after the grain states, which only a full restore ensures.
                 (null, "*", _) when ApplicationIn(parsed) is not null =>
                     throw CliException.Usage("To restore a whole application, omit --prefix."),
                 (null, { } prefix, var replaces) => new(Store.Prefix.Of(prefix), IsPrefix: true, replaces, isDryRun),

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>import and export.</summary>
+/// <summary>Defines the commands 'import' and 'export'.</summary>
 internal static class BulkCommands
 {
     public static IEnumerable<Command> All(Terminal terminal)

@@ -7,7 +7,7 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>certs create, renew and show.</summary>
+/// <summary>Defines 'kv certs' with its subcommands create, renew and show.</summary>
 internal sealed class CertificateCommands(Terminal terminal)
 {
     private const int DefaultDays = 365;
@@ -109,7 +109,9 @@ internal sealed class CertificateCommands(Terminal terminal)
         return command;
     }
 
-    /// <summary>Sets an action whose unusable files are the user's to correct, and no failure of kv.</summary>
+    /// <summary>
+    /// Sets a command's action, and reports its file and certificate errors as usage errors instead of internal ones.
+    /// </summary>
     private static void SetAction(Command command, Func<ParseResult, int> action) => command.SetAction(parsed =>
     {
         try

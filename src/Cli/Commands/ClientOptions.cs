@@ -44,7 +44,10 @@ internal sealed class ClientOptions
     {
     }
 
-    /// <summary>Options are never static: an option keeps every command that it was added to.</summary>
+    /// <summary>
+    /// Creates the --json option. Options are never static, because an option keeps alive every command that it was
+    /// added to.
+    /// </summary>
     public static Option<bool> NewJson() => new(JsonName) { Description = "Print JSON for scripts, errors included." };
 
     public static Option<string[]> NewServer(string description) =>
@@ -92,9 +95,9 @@ internal sealed class ClientOptions
         command.Options.Add(NewJson());
     }
 
+    /// <summary>Checks that the options written before the command's name apply to that command.</summary>
     /// <exception cref="CliException">
-    /// An option before the command is not one of the command, and would be ignored: such as --server before a command
-    /// that is about this machine.
+    /// An option would be ignored, such as --server before a command that only acts on this machine.
     /// </exception>
     public static void CheckPlaces(ParseResult parsed)
     {
@@ -151,7 +154,9 @@ internal static class OptionParsing
 {
     private const string Format = "#,0.###";
 
-    /// <summary>Both ends are included; text that is not a number is reported by the parser.</summary>
+    /// <summary>
+    /// Requires the option's value to be in an inclusive range. The parser itself reports text that is not a number.
+    /// </summary>
     public static void RequireRange(this Option option, double minimum, double maximum, string unit) =>
         option.Validators.Add(result =>
         {

@@ -40,7 +40,8 @@ internal static class CommandTree
     }
 
     /// <summary>
-    /// A user who names one node of the cluster starts there, and continues at another one if it is lost.
+    /// Chooses the servers for the prompt. If the user names one node of the local cluster, the prompt starts there and
+    /// fails over to the others.
     /// </summary>
     private static (ServerChoice Servers, bool IsChosen) ForPrompt(Connection connection)
     {

@@ -6,7 +6,7 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>config check. The node program, which alone knows all options, does the work.</summary>
+/// <summary>Defines 'kv config check'. It runs the server program, which alone knows all options.</summary>
 internal static class ConfigCommands
 {
     public static Command All(Terminal terminal) =>
@@ -38,7 +38,10 @@ internal static class ConfigCommands
         return command;
     }
 
-    /// <summary>ORLEANSKV_CONFIG is read by the node program.</summary>
+    /// <summary>
+    /// Returns the local cluster file to check; null if there is none, or if ORLEANSKV_CONFIG is set, which the server
+    /// reads itself.
+    /// </summary>
     private static string? FileOf(Home home, Terminal terminal) =>
         string.IsNullOrEmpty(terminal.Environment("ORLEANSKV_CONFIG")) && File.Exists(home.ConfigurationPath)
             ? home.ConfigurationPath

@@ -5,7 +5,7 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>context add, use, list and remove.</summary>
+/// <summary>Defines 'kv context' with its subcommands add, use, list and remove.</summary>
 internal static class ContextCommands
 {
     private const int LongestName = 64;

@@ -8,7 +8,7 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>
-/// The library's help, with arguments in the notation of other tools: [node] is optional.
+/// Prints the help of System.CommandLine, with arguments rewritten in the usual notation: [node] is optional.
 /// </summary>
 internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLineAction
 {
@@ -86,7 +86,10 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
 /// <summary>Prints the version of the package that this program was installed from.</summary>
 internal sealed class VersionAction : SynchronousCommandLineAction
 {
-    /// <summary>Written when the package is made: the program in it was built before, for any version.</summary>
+    /// <summary>
+    /// The file with the package's version. It is written during packaging, because the program is built before the
+    /// version is known.
+    /// </summary>
     private const string File = "version.txt";
 
     public static void On(RootCommand root)

@@ -7,7 +7,10 @@ namespace OrleansKv.Cli.Commands;
 /// <summary>'history' with its subcommands, and 'revert'.</summary>
 internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
 {
-    /// <summary>Optional only for the parser, which would otherwise require it before each subcommand.</summary>
+    /// <summary>
+    /// The key argument of 'kv history'. It is declared optional, or the parser would require it before each
+    /// subcommand.
+    /// </summary>
     private readonly Argument<string?> _shown = new("key")
     {
         Description = "The key; put '--' before one that is named like a command.",
@@ -62,7 +65,7 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         _ => throw CliException.Usage("Name either one key, or several with --prefix."),
     };
 
-    /// <summary>An empty prefix may be an unset variable.</summary>
+    /// <summary>Parses a prefix. An empty one is refused, because it may come from an unset shell variable.</summary>
     private static string PrefixOf(string text) => text.Length > 0
         ? Prefix.Of(text)
         : throw CliException.Usage("The prefix is empty. If you mean every key, write '*'.");
@@ -145,7 +148,10 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         return Task.FromResult(word(parsed));
     });
 
-    /// <summary>The parser accepts 'history KEY purge --prefix P', and would ignore the key.</summary>
+    /// <summary>
+    /// Refuses a key that precedes the subcommand. The parser accepts 'history KEY purge --prefix P', and would ignore
+    /// the key.
+    /// </summary>
     private void RefuseKeyBefore(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;

@@ -6,7 +6,9 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>up, down, restart, status and server ...: the nodes on this machine.</summary>
+/// <summary>
+/// Defines the commands that run and inspect nodes, such as 'up', 'down', 'server', 'status' and 'doctor'.
+/// </summary>
 internal static class LocalCommands
 {
     public static IEnumerable<Command> All(Terminal terminal)
@@ -158,7 +160,7 @@ internal static class LocalCommands
         return restart;
     }
 
-    /// <param name="isLocal">'server status', which is about this machine whatever context is in use.</param>
+    /// <param name="isLocal">True for 'server status', which is about this machine whatever context is in use.</param>
     private static Command Status(Terminal terminal, bool isLocal)
     {
         const string which = "A, B, C, a host, host:port or a URL; may be repeated. Without it, all nodes.";
@@ -191,7 +193,9 @@ internal static class LocalCommands
         }
     }
 
-    /// <summary>The nodes on this machine. If other commands use another cluster, that is said.</summary>
+    /// <summary>
+    /// Returns the local cluster's folder, and reminds the user if key commands currently go to another cluster.
+    /// </summary>
     private static Home HomeOf(Terminal terminal, bool json)
     {
         if (!json && Target.InUse(terminal.Environment) is { } context)

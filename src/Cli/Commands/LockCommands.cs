@@ -7,7 +7,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>lock, elect and locks.</summary>
+/// <summary>Defines the commands 'lock', 'elect' and 'locks'.</summary>
 internal static class LockCommands
 {
     public static IEnumerable<Command> All(Terminal terminal) => [Lock(terminal), Elect(terminal), Locks(terminal)];
@@ -169,7 +169,10 @@ internal static class LockCommands
             return parsed.GetValue(_ttl) is { } ttl ? options with { TimeToLive = TimeSpan.FromSeconds(ttl) } : options;
         }
 
-        /// <summary>The parser fills arguments from both sides of "--"; only what follows it is the command.</summary>
+        /// <summary>
+        /// Splits the arguments into the lock's name, an optional value, and the command to run. The parser fills
+        /// arguments from both sides of "--"; only what follows it is the command.
+        /// </summary>
         public (string Name, string? Value, IReadOnlyList<byte[]> Command) Split(ParseResult parsed, bool mayHaveValue)
         {
             var all = parsed.CommandResult.Children.OfType<ArgumentResult>()

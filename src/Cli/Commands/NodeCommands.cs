@@ -5,10 +5,14 @@ using static OrleansKv.Cli.Commands.ClientOptions;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>node add, remove, replace and cancel: which nodes vote.</summary>
+/// <summary>
+/// Defines 'kv node' with its subcommands add, remove, replace and cancel, which change the set of voters.
+/// </summary>
 internal static class NodeCommands
 {
-    /// <summary>Without --timeout, a change is followed through the restart of a node.</summary>
+    /// <summary>
+    /// How long to wait without a majority if --timeout is not given: long enough for a node to restart.
+    /// </summary>
     private const double OutageSeconds = 60;
 
     public static Command Node(Terminal terminal) => new("node", "Add or remove nodes, or replace the disk of one.")
@@ -54,7 +58,9 @@ internal static class NodeCommands
     private static Argument<string[]> Names() =>
         new("node") { Description = "Their letters or their hosts.", Arity = ArgumentArity.OneOrMore };
 
-    /// <summary>"B,C" is how the HTTP API takes them. An empty name is kept, and refused later.</summary>
+    /// <summary>
+    /// Splits lists of node names such as "B,C", the form of the HTTP API. An empty name is kept, and refused later.
+    /// </summary>
     private static string[] Split(string[]? names) =>
         [.. (names ?? []).SelectMany(name => name.TrimEnd(',').Split(',', StringSplitOptions.TrimEntries))];
 

@@ -3,7 +3,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>The commands on a prefix or a range of keys, as command lines.</summary>
+/// <summary>Defines the commands that act on a prefix or a range of keys.</summary>
 internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
 {
     public Command Delete()
@@ -115,7 +115,7 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             });
     }
 
-    /// <summary>The node checks the bounds.</summary>
+    /// <summary>Builds the key range from the arguments. Validating its bounds is left to the node.</summary>
     private KeyRange RangeOf(ParseResult parsed, Argument<string> prefix) => new()
     {
         Prefix = Prefix.Of(parsed.GetValue(prefix) ?? ""),

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>The commands on the store as command lines, in the order of the help.</summary>
+/// <summary>Defines the commands that read and change keys.</summary>
 internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
 {
     public IEnumerable<Command> All()

@@ -61,7 +61,7 @@ internal sealed class StoreWords(Terminal terminal)
 
     public static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
 
-    /// <returns>Null if no option gives one.</returns>
+    /// <returns>The write condition that the options specify; null if there is none.</returns>
     public async Task<Condition?> ConditionAsync(ParseResult parsed, CancellationToken cancellation)
     {
         var flag = parsed.GetValue(IfAbsent) ? IfAbsent.Name : null;

@@ -4,8 +4,8 @@ using System.CommandLine.Parsing;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>
-/// The parser takes an option that the command does not have for an argument, and any word after an option for the
-/// value of that option. So 'mset a 1 --ttl 60' would store a key named --ttl.
+/// Detects unknown and misplaced options. The parser treats an unknown option as an argument, and any word after an
+/// option as its value, so 'mset a 1 --ttl 60' would store a key named --ttl.
 /// </summary>
 internal static class StrayOptions
 {

@@ -7,7 +7,7 @@ using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>token create, list, revoke and bootstrap.</summary>
+/// <summary>Defines 'kv token' with its subcommands create, list, revoke and bootstrap.</summary>
 internal sealed class TokenCommands(Terminal terminal)
 {
     private const string Target = "/_/tokens";
@@ -182,7 +182,7 @@ internal sealed class TokenCommands(Terminal terminal)
 /// <summary>A new token. The nodes get only its hash.</summary>
 internal sealed record NewToken(string Text)
 {
-    /// <summary>By it, tools that search for leaked secrets recognize a token.</summary>
+    /// <summary>The prefix of every token, which lets secret scanners recognize a leaked one.</summary>
     private const string Mark = "okv_";
 
     private const int Bytes = 32;
@@ -191,7 +191,7 @@ internal sealed record NewToken(string Text)
 
     public static NewToken Make() => new(Mark + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(Bytes)));
 
-    /// <summary>Only this user can read the file. It must not exist.</summary>
+    /// <summary>Writes the token to a new file that only this user can read. Fails if the file exists.</summary>
     public void Save(string path)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

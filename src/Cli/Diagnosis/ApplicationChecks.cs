@@ -31,7 +31,7 @@ internal sealed class ApplicationChecks(StoreClient store, ServerChoice servers,
         }
         catch (CliException e)
         {
-            // A token may show the status, but not the keys of applications.
+            // A refusal is not a finding: the token may allow reading the status, but not the keys of applications.
             if (e.Code != ExitCode.Usage) findings.Add(new($"The applications were not checked. {e.Message}", null));
         }
         finally
@@ -43,7 +43,7 @@ internal sealed class ApplicationChecks(StoreClient store, ServerChoice servers,
 }
 
 /// <summary>The keys of one application.</summary>
-/// <param name="List">Is given whether the values are needed.</param>
+/// <param name="List">Lists the keys that match a query. Its second argument says whether to include values.</param>
 internal sealed record ExaminedKeys(string Application, Func<ListQuery, bool, IAsyncEnumerable<KeyEntry>> List)
 {
     public IAsyncEnumerable<KeyEntry> Below(string prefix, bool values = true) =>

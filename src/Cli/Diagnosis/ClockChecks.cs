@@ -3,22 +3,22 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Diagnosis;
 
-/// <summary>Finds recent steps of the store's time, and the histories in which a wrong clock has left times.</summary>
+/// <summary>Finds recent jumps of the store's clock, and histories with timestamps in the future.</summary>
 internal sealed class ClockChecks(StoreClient store, ServerChoice servers, Terminal terminal)
 {
     /// <summary>The most keys that one finding names.</summary>
     private const int NamedKeys = 20;
 
-    /// <summary>How long a step is reported. The log keeps it after that.</summary>
+    /// <summary>How long after a clock jump it is still reported. Later it appears only in the log.</summary>
     private static readonly TimeSpan StepNotice = TimeSpan.FromHours(1);
 
-    /// <summary>The longest search: policies may cover millions of keys.</summary>
+    /// <summary>The time limit for searching histories, since policies may cover millions of keys.</summary>
     private static readonly TimeSpan SearchTime = TimeSpan.FromSeconds(10);
 
     private readonly StoreClock _clock = new(store, servers, terminal.Time);
     private readonly long _began = terminal.Time.GetTimestamp();
 
-    /// <returns>Null if the node has seen no step lately.</returns>
+    /// <returns>A warning about a recent clock jump that the node saw; null if there was none.</returns>
     public static Finding? StepAt(ClusterStatus node)
     {
         if (node.TimeStep is not { } step || step.AgoSeconds > StepNotice.TotalSeconds) return null;
@@ -48,7 +48,7 @@ internal sealed class ClockChecks(StoreClient store, ServerChoice servers, Termi
         }
         catch (CliException e)
         {
-            // A token may show the status, but not the histories.
+            // A refusal is not a finding: the token may allow reading the status, but not the histories.
             if (e.Code != ExitCode.Usage) findings.Add(new($"The histories were not checked. {e.Message}", null));
         }
         return findings;
@@ -60,7 +60,10 @@ internal sealed class ClockChecks(StoreClient store, ServerChoice servers, Termi
     private static string NameOf(HistoryPolicy policy) =>
         Print.Visible($"'{policy.Prefix}*'") + (policy.Application is { } name ? $" in the application {name}" : "");
 
-    /// <summary>A purge leaves the current revision, so it does nothing for a history that has no other.</summary>
+    /// <summary>
+    /// Whether a history has a timestamp in the future, and earlier revisions to purge. A purge always keeps the
+    /// current revision.
+    /// </summary>
     private static bool NeedsPurge(KeyHistory history, DateTimeOffset now) =>
         history.Revisions.Count > 1 && history.Revisions.Any(revision => HistoryTimes.IsAhead(revision.Time, now));
 

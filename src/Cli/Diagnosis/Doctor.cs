@@ -12,12 +12,12 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
     private const int Red = 31;
     private const int Yellow = 33;
 
-    /// <summary>A busy node is not to be reported as one that hangs.</summary>
+    /// <summary>The timeout for a node's status, long enough that a busy node is not reported as hung.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// After a start a node looks for changes that it missed, and its silo joins the others. What has passed by then
-    /// was no problem.
+    /// How long to wait for problems that are normal after a start to clear, while a node catches up and its silo
+    /// joins.
     /// </summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -77,7 +77,7 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
         if (examination.Machines is { } machines) terminal.Out.WriteLine(machines);
     }
 
-    /// <summary>The chosen servers, and the other nodes of the cluster that these name.</summary>
+    /// <summary>Gets the status of the chosen servers, and then of the other nodes that they list.</summary>
     private async Task<IReadOnlyList<NodeReport>> AskAllAsync(CancellationToken cancellation)
     {
         var reports = await AskAsync(connection.Servers.Servers, cancellation);
@@ -97,7 +97,7 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
             answer.Status?.Node ?? server.Name, server.Address, null, null, answer.Status, answer.Silence))];
     }
 
-    /// <summary>How the logs end of nodes of this machine that do not answer.</summary>
+    /// <summary>Returns the last log line of each local node that does not answer.</summary>
     private Dictionary<string, string> LogsOf(IReadOnlyList<NodeReport> nodes)
     {
         var here = connection.Home.Existing()?.Servers() ?? [];

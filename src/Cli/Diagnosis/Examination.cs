@@ -7,11 +7,11 @@ namespace OrleansKv.Cli.Diagnosis;
 
 /// <summary>Finds out what is wrong with a cluster from the answers of its nodes.</summary>
 /// <param name="nodes">All nodes of the cluster, those that do not answer included.</param>
-/// <param name="logs">How the logs end of those nodes that ran on this machine and do not run now.</param>
+/// <param name="logs">The last log line of each local node that does not answer, by node name.</param>
 internal sealed partial class Examination(
     IReadOnlyList<NodeReport> nodes, IReadOnlyDictionary<string, string> logs, DateTimeOffset now)
 {
-    /// <summary>Below this share of free space a disk is nearly full.</summary>
+    /// <summary>The fraction of free space below which a disk counts as nearly full.</summary>
     private const double LittleSpace = 0.1;
 
     /// <summary>
@@ -21,19 +21,21 @@ internal sealed partial class Examination(
     private const int ManySlowCommits = 10;
 
     /// <summary>
-    /// Seconds from which a commit is very slow. After such a commit the other nodes own the keys of the node for a
-    /// moment.
+    /// The duration in seconds at which a single commit is reported. After such a stall, other nodes briefly take over
+    /// the node's keys.
     /// </summary>
     private const double VerySlow = 1;
 
-    /// <summary>Seconds of uptime below which a node is new. A node needs some of them to join the others.</summary>
+    /// <summary>
+    /// The uptime in seconds below which a node counts as just started, and may still be joining the others.
+    /// </summary>
     private const double NewNode = 60;
 
     private static readonly TimeSpan CertificateAlarm = TimeSpan.FromDays(7);
 
     private readonly ClusterStatus[] _answers = [.. nodes.Select(node => node.Status).OfType<ClusterStatus>()];
 
-    /// <summary>The urgent ones come first.</summary>
+    /// <summary>All problems found, with the urgent ones first.</summary>
     public IReadOnlyList<Finding> Findings =>
     [
         .. nodes.Where(node => node.Status is null).Select(Silent)
@@ -71,7 +73,9 @@ internal sealed partial class Examination(
         }
     }
 
-    /// <summary>It is no finding, because a cache or a test cluster needs none.</summary>
+    /// <summary>
+    /// Whether no backup is recorded or scheduled. This is not a finding, because a cache or a test cluster needs none.
+    /// </summary>
     public bool HasNoBackups =>
         _answers.Length > 0 && _answers.All(answer => answer.Backup is { Last: null, Schedule: null });
 
@@ -261,7 +265,9 @@ internal sealed partial class Examination(
                 "Free some space: the node refuses values before the disk is full.");
     }
 
-    /// <summary>The disks of so many nodes are full that the others are no majority; the node says so itself.</summary>
+    /// <summary>
+    /// Whether the node sees so many full disks that no majority can store values. It then reports that problem itself.
+    /// </summary>
     private static bool RefusesValues(ClusterStatus node)
     {
         var voters = node.Nodes.Where(voter => voter.Voter).ToArray();
@@ -296,7 +302,7 @@ internal sealed partial class Examination(
 /// <param name="IsUrgent">Requests fail because of it, or the next failure would make them fail.</param>
 internal sealed record Finding(string Problem, string? Advice, bool IsUrgent = false)
 {
-    /// <summary>It is usual for some seconds after a start, and a node has just been started.</summary>
+    /// <summary>Whether the problem is expected to clear within seconds, because a node has just started.</summary>
     [JsonIgnore]
     public bool IsTransient { get; init; }
 }

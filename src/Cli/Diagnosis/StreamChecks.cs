@@ -24,7 +24,10 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
         "Later events of the subscription wait. Fix the subscriber, or start the application if it is stopped: "
         + "docs/streams.md, Failing subscribers.";
 
-    /// <summary>A reader stores its checkpoint every second, and a very large one every six.</summary>
+    /// <summary>
+    /// How long a checkpoint must stand still before its queue counts as unread. A reader saves its checkpoint every
+    /// second, or every six if it is very large.
+    /// </summary>
     private static readonly TimeSpan LongSilence = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -52,8 +55,11 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
         return findings;
     }
 
-    /// <summary>Waits for the checkpoints to move: a busy queue is always a little ahead of its own.</summary>
-    /// <remarks>It follows <see cref="FindAsync"/>.</remarks>
+    /// <summary>
+    /// Reports the queues that no silo reads. It waits to see whether their checkpoints move, since a busy queue is
+    /// always a little ahead of its checkpoint.
+    /// </summary>
+    /// <remarks>Call <see cref="FindAsync"/> first.</remarks>
     public async Task<IEnumerable<Finding>> FindUnreadAsync(CancellationToken cancellation)
     {
         var waiting = _waiting;
@@ -72,7 +78,8 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
             + "stopped: docs/streams.md, Monitoring."));
     }
 
-    /// <param name="provider">Its description.</param>
+    /// <summary>Reports the subscribers that a queue's checkpoint shows as failing or far behind.</summary>
+    /// <param name="provider">The stream provider as messages describe it.</param>
     public static IEnumerable<Finding> Stuck(string provider, Value checkpoint, DateTimeOffset now)
     {
         var stuck = (Parse(checkpoint)?.Lagging ?? []).OfType<Lag>()
@@ -102,7 +109,7 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
 
     private string Describe(string provider) => $"provider {provider} of {keys.Application}";
 
-    /// <summary>The queues of a provider whose heads are beyond their checkpoints.</summary>
+    /// <summary>Returns the queues of a provider that have events beyond their checkpoints.</summary>
     private async Task<List<Unread>> UnreadAsync(string provider)
     {
         var prefix = Applications.Streams + provider;

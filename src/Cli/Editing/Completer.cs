@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Editing;
 
-/// <summary>A line after Tab.</summary>
+/// <summary>The input line and cursor position after tab completion.</summary>
 /// <param name="Choices">To be shown if Tab could not add anything; otherwise empty.</param>
 internal sealed record Completed(string Text, int Cursor, IReadOnlyList<string> Choices);
 

@@ -4,8 +4,8 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Editing;
 
 /// <summary>
-/// The lines entered before. The file on disk is readable only by this user and contains no values: of SET and
-/// UPD it keeps the word and the key, of MSET nothing.
+/// The prompt's command history. Its file is readable only by this user and contains no values: it keeps the command
+/// and key of SET and UPD, and nothing of MSET or TXN.
 /// </summary>
 /// <param name="path">Null: the history is in memory only.</param>
 internal sealed class History(string? path)
@@ -13,7 +13,9 @@ internal sealed class History(string? path)
     /// <summary>The number of lines kept; older ones are dropped.</summary>
     public const int MaxLines = 1_000;
 
-    /// <summary>A longer line is a pasted value and not worth recalling.</summary>
+    /// <summary>
+    /// The length limit for lines in the history file. A longer line is probably pasted, and not worth recalling.
+    /// </summary>
     private const int LongestKept = 1_024;
 
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -21,7 +23,9 @@ internal sealed class History(string? path)
 
     public IReadOnlyList<string> Lines => _lines;
 
-    /// <summary>$KV_HISTORY (empty: none), otherwise a file in the user's state folder.</summary>
+    /// <summary>
+    /// Returns the history file: $KV_HISTORY (none if that is empty), or else a file in the user's state folder.
+    /// </summary>
     public static string? PathOf(Terminal terminal)
     {
         if (terminal.Environment("KV_HISTORY") is { } named) return named.Length == 0 ? null : named;
@@ -126,7 +130,7 @@ internal sealed class HistorySearch(IReadOnlyList<string> lines)
 
     public string Sought { get; private set; } = "";
 
-    /// <summary>Null while no line matches.</summary>
+    /// <summary>The matching line; null if there is none.</summary>
     public string? Found { get; private set; }
 
     /// <summary>Where the typed text begins in the line that was found.</summary>

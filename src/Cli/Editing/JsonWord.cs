@@ -30,7 +30,9 @@ internal static class JsonWord
     }
 }
 
-/// <summary>An object or array that arrives in pieces, none of which ends inside a token.</summary>
+/// <summary>
+/// Parses a JSON object or array incrementally to find its end. No piece of input may end inside a token.
+/// </summary>
 internal sealed class JsonScan
 {
     private JsonReaderState _state = new(JsonWord.Deep);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Editing;
 
-/// <summary>The line being typed, with the keys of readline. Pure: keys in, text out.</summary>
+/// <summary>The line being typed, edited with the key bindings of readline. It does no I/O.</summary>
 internal sealed class LineBuffer(History history)
 {
     private int _at = history.Lines.Count;
@@ -9,7 +9,9 @@ internal sealed class LineBuffer(History history)
 
     public string Text { get; private set; } = "";
 
-    /// <summary>Always between two characters, never inside one.</summary>
+    /// <summary>
+    /// The cursor's index in the text. It is never inside a character that consists of several code units.
+    /// </summary>
     public int Cursor { get; private set; }
 
     public void Reset()

@@ -80,6 +80,7 @@ internal sealed class LineEditor(Terminal terminal, Keyboard keyboard, History h
         else _buffer.Press(key);
     }
 
+    /// <summary>Handles Enter, and returns the finished input.</summary>
     /// <returns>Null if the command continues on the next line.</returns>
     private string? Done()
     {

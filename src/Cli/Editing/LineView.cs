@@ -49,7 +49,9 @@ internal readonly record struct LineView(string Row, int Column)
         return (at, cells);
     }
 
-    /// <summary>A mark in place of a character, of the same width.</summary>
+    /// <summary>
+    /// Draws a scroll marker in place of one character, at the same width, and returns the index of the next character.
+    /// </summary>
     private static int Mark(StringBuilder row, string text, int at, ref int cells, char mark)
     {
         var next = Cells.Next(text, at);

@@ -22,7 +22,7 @@ internal sealed class Paste
     public bool IsOpen { get; private set; }
 
     /// <summary>Handles a key.</summary>
-    /// <param name="more">More keys are waiting: an escape may begin a bracket.</param>
+    /// <param name="more">Whether more keys are waiting, in which case an escape may begin a paste marker.</param>
     /// <param name="pasted">The text, once it is complete.</param>
     /// <returns>Keys that turned out not to be part of a paste, and have to be handled.</returns>
     public IReadOnlyList<ConsoleKeyInfo> Take(ConsoleKeyInfo key, bool more, out string? pasted)
@@ -50,7 +50,7 @@ internal sealed class Paste
 
     private static bool IsEscape(ConsoleKeyInfo key) => key is { Key: ConsoleKey.Escape, Modifiers: 0 };
 
-    /// <summary>Whether the keys up to this one are the start of the expected bracket.</summary>
+    /// <summary>Whether the buffered keys and this one are a prefix of the expected paste marker.</summary>
     private bool MarkedSoFar(ConsoleKeyInfo key)
     {
         var begins = key.KeyChar == '[' && key.Modifiers.HasFlag(ConsoleModifiers.Alt);

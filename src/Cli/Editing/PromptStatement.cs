@@ -5,7 +5,10 @@ namespace OrleansKv.Cli.Editing;
 /// <summary>
 /// A command over several lines: an unfinished JSON value or quote continues on the next line.
 /// </summary>
-/// <param name="quotes">False for a script: one stray apostrophe would swallow the rest of it.</param>
+/// <param name="quotes">
+/// Whether an open quote continues on the next line. False for a script, where one stray apostrophe would swallow the
+/// rest.
+/// </param>
 internal sealed class PromptStatement
 {
     private readonly StringBuilder _text;
@@ -23,7 +26,10 @@ internal sealed class PromptStatement
     /// <summary>The command continues on the next line.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>The rest of its JSON is read, so that it is not taken for commands, but is not kept.</summary>
+    /// <summary>
+    /// Whether the command is too long. The rest of its JSON is then read and discarded, so that it is not run as
+    /// commands.
+    /// </summary>
     public bool IsCut { get; private set; }
 
     /// <summary>Adds the next line.</summary>

@@ -90,7 +90,10 @@ internal static class Splitter
         };
     }
 
-    /// <summary>Read as plain words, it would silently lose its quotes.</summary>
+    /// <summary>
+    /// Creates the error for a value that begins like JSON but is invalid. Read as plain text, it would silently lose
+    /// its quotes.
+    /// </summary>
     public static CliException BrokenJson() => CliException.Usage(
         "The value begins like JSON but is not valid JSON: correct it, or put it in 'single quotes'.");
 

@@ -13,8 +13,9 @@ internal enum Completes
     Word,
 }
 
+/// <summary>The help and completion data for one command of the prompt.</summary>
 /// <param name="Example">A line that works as written.</param>
-/// <param name="Arguments">What each position after the word takes; the last one repeats.</param>
+/// <param name="Arguments">The kind of each argument; the last one repeats.</param>
 internal sealed record WordHelp(
     string Name, string Usage, string Does, string Example, params Completes[] Arguments)
 {
@@ -24,7 +25,7 @@ internal sealed record WordHelp(
     public bool TakesValue => Usage.Contains(" value", StringComparison.Ordinal) || Name == "TXN";
 }
 
-/// <summary>The prompt's words, for help and completion; docs/cli.md has the same list.</summary>
+/// <summary>The prompt's commands, for help and completion; docs/cli.md has the same list.</summary>
 internal static class Vocabulary
 {
     private static readonly string[] Conditions = [.. ConditionOption.All.Select(option => option.Word)];
@@ -97,7 +98,7 @@ internal static class Vocabulary
     public static WordHelp? Find(string word) =>
         Words.FirstOrDefault(w => w.Name.Equals(word, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>What a position in a line takes, counted from the word.</summary>
+    /// <summary>Returns the kind of a command's argument at a zero-based position.</summary>
     public static Completes At(WordHelp word, int place) => word.Name == "MSET"
         ? word.Arguments[place % 2]
         : word.Arguments[Math.Min(place, word.Arguments.Length - 1)];

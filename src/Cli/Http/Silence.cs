@@ -5,11 +5,14 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Cli.Http;
 
 /// <summary>Why a node sent no status.</summary>
-/// <param name="Reason">Only for people: decisions go by the kind.</param>
+/// <param name="Reason">The explanation for the user. Code decides by the kind, never by this text.</param>
 /// <param name="Percent">The progress of a node that is converting or restoring.</param>
 internal sealed record Silence(SilenceKind Kind, string Reason, int Percent = 0)
 {
-    /// <summary>"converting, 40 %" or "restoring, 40 %"; null unless the node is opening its store.</summary>
+    /// <summary>
+    /// The progress of a node that is opening its store, such as "converting, 40 %" or "restoring, 40 %"; otherwise
+    /// null.
+    /// </summary>
     public string? Conversion => Kind switch
     {
         SilenceKind.Converting => $"converting, {Percent} %",
@@ -50,7 +53,9 @@ internal sealed record Silence(SilenceKind Kind, string Reason, int Percent = 0)
         _ => new(SilenceKind.Other, reason),
     };
 
-    /// <returns>Null if the node is too old to send a code.</returns>
+    /// <returns>
+    /// The problem code and progress in a "not ready" response; null if the node is too old to send a code.
+    /// </returns>
     private static (string? Code, int Percent)? OpeningIn(KvReply problem)
     {
         using var json = JsonDocument.Parse(problem.Body);

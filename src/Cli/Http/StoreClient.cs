@@ -35,10 +35,10 @@ internal sealed class StoreClient : IDisposable
     /// <summary>Whether --timeout bounds all waiting, as <see cref="CliRetries"/> arranges for a command.</summary>
     public bool HasTimeout => _policy.RefusedPatience == _policy.Deadline;
 
-    /// <summary>Null: only the servers of a choice are used.</summary>
+    /// <summary>The source of further nodes to fail over to; null to use only the given servers.</summary>
     public IMoreServers? More { get; }
 
-    /// <summary>The servers of the choice, and after them the other nodes if any may answer.</summary>
+    /// <summary>Returns the chosen servers, followed by the other known nodes if failover is allowed.</summary>
     public IReadOnlyList<Server> ServersOf(ServerChoice choice) => choice.Failover && More is { Known: [_, ..] known }
         ? [.. choice.Servers.Concat(known).DistinctBy(server => server.Address)]
         : choice.Servers;
@@ -49,8 +49,8 @@ internal sealed class StoreClient : IDisposable
     /// <summary>A new client like this one with other credentials; the caller disposes it.</summary>
     public StoreClient With(Access access) => _with(_policy, access);
 
-    /// <summary>A new client like this one that waits so long for one answer; the caller disposes it.</summary>
-    /// <param name="deadline">Null: that of this client.</param>
+    /// <summary>Creates a copy of this client with another timeout for each attempt. The caller disposes it.</summary>
+    /// <param name="deadline">The time limit including retries; null to keep this client's.</param>
     public StoreClient WithAttemptsOf(TimeSpan timeout, TimeSpan? deadline = null) => _with(
         new()
         {
@@ -61,7 +61,7 @@ internal sealed class StoreClient : IDisposable
         Access);
 
     /// <returns>The final answer, success or not; never 503 or 504.</returns>
-    /// <exception cref="CliException">Unavailable (definitely not applied) or unknown.</exception>
+    /// <exception cref="CliException">The request was definitely not applied, or its outcome is unknown.</exception>
     public async Task<KvReply> SendAsync(
         ServerChoice choice, KvRequest request, CancellationToken cancellation)
     {
@@ -178,7 +178,7 @@ internal static class CliRetries
     }
 }
 
-/// <summary>Reports that another server answered, once until the missing one is back.</summary>
+/// <summary>Tells the user about a failover, once for each outage of a server.</summary>
 internal sealed class FailoverNotices(TextWriter output)
 {
     private readonly Lock _gate = new();
@@ -204,7 +204,9 @@ internal sealed class FailoverNotices(TextWriter output)
         }
     }
 
-    /// <summary>"A and B are down", "C does not serve (it reaches no majority)".</summary>
+    /// <summary>
+    /// Describes the servers that failed, such as "A and B are down" or "C does not serve (it reaches no majority)".
+    /// </summary>
     private IEnumerable<string> States(string[] silent)
     {
         var down = silent.Where(s => _failures.GetValueOrDefault(s).Cause == FailureCause.ConnectionRefused).ToArray();

@@ -1,8 +1,8 @@
 namespace OrleansKv.Cli.Http;
 
 /// <summary>
-/// The time by which keys expire, for one command: the clock of this machine may be wrong. The cluster is asked once,
-/// when the time is first needed.
+/// The cluster's clock, by which keys expire; this machine's clock may be wrong. The cluster is asked once, on first
+/// use, and elapsed time is added after that.
 /// </summary>
 internal sealed class StoreClock(StoreClient client, ServerChoice servers, TimeProvider machine)
 {
@@ -13,7 +13,8 @@ internal sealed class StoreClock(StoreClient client, ServerChoice servers, TimeP
     private Task<Reading>? _reading;
 
     /// <summary>
-    /// For a command that needs no cluster: gets a warning if none answers, and this machine's clock is used.
+    /// If set, a cluster that does not answer is no error: this callback gets a warning, and this machine's clock is
+    /// used.
     /// </summary>
     public Action<string>? WithoutCluster { get; init; }
 
@@ -42,7 +43,8 @@ internal sealed class StoreClock(StoreClient client, ServerChoice servers, TimeP
         {
             WithoutCluster("No node answers, so the clock of this machine decides what has expired.");
         }
-        // The timestamp follows the answer, so this clock is never ahead, and takes no live key for an expired one.
+        // The timestamp is taken after the response, so this clock is never ahead, and never treats a live key as
+        // expired.
         return new(time ?? machine.GetUtcNow(), machine.GetTimestamp());
     }
 

@@ -10,10 +10,12 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Catching up may take long, as long as the lag becomes smaller.</summary>
+    /// <summary>How long to wait without progress. The wait starts over whenever the lag reaches a new low.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether a node without a status converts its store: the wait for that has no limit.</summary>
+    /// <summary>
+    /// Checks whether a node that sends no status is converting or restoring its store. The wait for that has no limit.
+    /// </summary>
     public Func<string, CancellationToken, Task<bool>> IsConverting { get; init; } = (_, _) => Task.FromResult(false);
 
     /// <returns>The nodes without those that were removed or have not been added, which never catch up.</returns>

@@ -35,7 +35,7 @@ internal static class DetachedProcess
     private static ProcessStartInfo OnUnix(IEnumerable<string> command, string log) =>
         new("/bin/sh", ["-c", Script, "sh", log, .. command]) { UseShellExecute = false };
 
-    // Its process is the shell, which waits for the program; Signal ends both.
+    // The recorded process is cmd.exe, which waits for the program. Signal.Send kills both.
     private static ProcessStartInfo OnWindows(IEnumerable<string> command, string log)
     {
         var words = string.Join(" ", command.Select(word => $"\"{word}\""));
@@ -47,8 +47,8 @@ internal static class DetachedProcess
     }
 
     /// <summary>
-    /// What this process inherited, such as the file that flock has locked or the pipe of a test runner, would stay
-    /// open as long as the node runs. The framework's own files are not inherited.
+    /// Marks all open descriptors above standard error as close-on-exec. Inherited ones, such as a file locked by flock
+    /// or a test runner's pipe, would otherwise stay open as long as the node runs. .NET marks only its own files.
     /// </summary>
     private static void KeepFilesFromChildren()
     {
@@ -61,8 +61,8 @@ internal static class DetachedProcess
     }
 
     /// <summary>
-    /// On Windows a child inherits the standard streams even if it has its own, so a script that reads the output of
-    /// 'kv up --detach' would wait until the nodes stop.
+    /// Keeps child processes from inheriting the standard streams. On Windows a child inherits the standard streams
+    /// even if it has its own, so a script that reads the output of 'kv up --detach' would wait until the nodes stop.
     /// </summary>
     private static void KeepStreamsFromChildren()
     {
@@ -70,7 +70,8 @@ internal static class DetachedProcess
         foreach (var stream in new[] { Input, Output, Error }) _ = SetHandleFlags(HandleOf(stream), Inherit, 0);
     }
 
-    // FIOCLEX, unlike what fcntl needs, has no further argument: those of variadic functions differ between processors.
+    // The ioctl request FIOCLEX. Unlike fcntl it needs no variadic argument, whose calling convention differs between
+    // processors.
     private static nuint CloseOnExec => OperatingSystem.IsLinux() ? 0x5451u : 0x20006601u;
 
     [DllImport("libc", EntryPoint = "ioctl")]

@@ -4,13 +4,17 @@ using OrleansKv.Cli.Clusters;
 namespace OrleansKv.Cli.Local;
 
 /// <summary>
-/// 'up --restore'. The nodes ignore a backup once they have data, so that a service still starts. A person who asks for
-/// a restore must not take old data for it: the command is refused, unless it is the one that created the cluster.
+/// The checks of 'up --restore'. Nodes ignore a backup once they have data, so that a service can restart with the same
+/// options. A user could mistake that data for the restored backup, so the command is refused unless the cluster is new
+/// or was created from this backup.
 /// </summary>
 internal static class HomeRestore
 {
-    /// <summary>Notes with which backup a new cluster begins. Called under the lock of the home.</summary>
-    /// <param name="backup">Null: none was named.</param>
+    /// <summary>
+    /// Records the backup that a new cluster starts from, or checks it against an existing cluster. The caller holds
+    /// the lock on the cluster's folder.
+    /// </summary>
+    /// <param name="backup">The backup to restore; null if there is none.</param>
     /// <exception cref="CliException">The nodes have other data.</exception>
     public static void Prepare(Terminal terminal, Home home, IEnumerable<string> nodes, BackupReader? backup)
     {

@@ -8,7 +8,7 @@ namespace OrleansKv.Cli.Local;
 /// 'top' shows the nodes of a cluster live; 'server' alone shows those of this machine, with keys to start, stop and
 /// kill them.
 /// </summary>
-/// <param name="actions">Null: the nodes are only shown.</param>
+/// <param name="actions">Starts, stops and kills nodes; null for a read-only view.</param>
 internal sealed class LiveNodes(Terminal terminal, IReadOnlyList<NodeSampler> samplers, NodeActions? actions = null)
 {
     private const string Enter = "\u001b[?1049h\u001b[?25l";

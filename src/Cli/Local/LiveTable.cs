@@ -67,7 +67,7 @@ internal sealed class NodeSampler(
 
     public string Node { get; } = node;
 
-    /// <summary>Null before the first sample.</summary>
+    /// <summary>The most recent sample; null before the first.</summary>
     public NodeSample? Latest => _latest;
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -84,7 +84,9 @@ internal sealed class NodeSampler(
         }
     }
 
-    /// <returns>Null also if the node was restarted in between: its count began at 0 again.</returns>
+    /// <returns>
+    /// Requests per second between two samples; null if one is missing, or a restart has reset the count.
+    /// </returns>
     public static double? Rate(ProcessStatus? before, ProcessStatus? now, TimeSpan between) =>
         before is not null && now is not null && before.Pid == now.Pid && now.Requests >= before.Requests
             ? (now.Requests - before.Requests) / between.TotalSeconds

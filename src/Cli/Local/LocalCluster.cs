@@ -7,7 +7,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Local;
 
-/// <summary>Starts, stops and monitors the nodes of one home.</summary>
+/// <summary>Starts, stops and monitors the node processes of a local cluster.</summary>
 internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider time) : IDisposable
 {
     public static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
@@ -17,7 +17,10 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     private readonly NodeClient _nodes = new(time, home.Access);
     private ClusterFile _file = file;
 
-    /// <summary>When a node last said that it converts its store: the others may need it for a majority.</summary>
+    /// <summary>
+    /// When any node last reported that it is converting its store. This extends the wait for all nodes, since they may
+    /// need it for a majority.
+    /// </summary>
     private long _converting = long.MinValue;
 
     public Home Home { get; } = home;
@@ -27,7 +30,9 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
 
     public IReadOnlyList<string> Names => [.. _file.Nodes.Keys];
 
-    /// <summary>Takes note of nodes that were added or removed. A file that is being edited changes nothing.</summary>
+    /// <summary>
+    /// Reloads the cluster file to pick up added and removed nodes. An unreadable or invalid file is ignored.
+    /// </summary>
     public void ReadFile()
     {
         try
@@ -36,7 +41,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
         }
         catch (Exception e) when (e is CliException or IOException)
         {
-            // The nodes report it.
+            // The nodes themselves report an invalid cluster file.
         }
     }
 
@@ -94,7 +99,9 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
             + "or create a cluster on other ports: KV_HOME=<folder> kv up --ports 4000.");
     }
 
-    /// <summary>Waits until the node serves. The time of a conversion does not count.</summary>
+    /// <summary>
+    /// Waits until the node is ready. Time spent converting or restoring a store does not count toward the timeout.
+    /// </summary>
     /// <param name="progress">Gets a line for every tenth of a conversion.</param>
     /// <returns>Null when it is ready; otherwise why it is not.</returns>
     public async Task<NotReady?> WaitReadyAsync(
@@ -117,7 +124,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
             var status = answer.Status;
             start = Math.Max(start, Volatile.Read(ref _converting));
             if (time.GetElapsedTime(start) > maxWait) return new(true, Reason(status));
-            // It will not change without the operator.
+            // These states need an operator, so further waiting is useless.
             if (status?.IsOutside() == true) return new(true, Reason(status)) { IsOutside = true };
             if (status is { Ready: false, ProblemCode: ProblemCodes.NoVote or ProblemCodes.OlderNodes })
                 return new(true, Reason(status));
@@ -159,7 +166,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     private static string Reason(ClusterStatus? status) =>
         status?.Problem ?? (status is null ? "it does not answer yet" : "it gives no reason");
 
-    // A killed process counts as ended shortly before the system has closed its sockets.
+    // Waits briefly for the node's HTTP port: a killed process counts as ended shortly before its sockets are closed.
     private async Task<bool> IsFreeAsync(string node, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
@@ -184,14 +191,18 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     }
 }
 
+/// <summary>A node process that was started, or found running.</summary>
 /// <param name="Fresh">False if it was already running.</param>
 /// <param name="LogFrom">Length of its log before this start.</param>
 internal sealed record Started(string Node, int Pid, bool Fresh, long LogFrom);
 
+/// <summary>Why a node did not become ready.</summary>
 /// <param name="Running">False if the process ended.</param>
 internal sealed record NotReady(bool Running, string Reason)
 {
-    /// <summary>It is in the cluster file, but was removed or has not been added yet.</summary>
+    /// <summary>
+    /// Whether the node is in the cluster file, but was removed from the cluster or has not been added yet.
+    /// </summary>
     public bool IsOutside { get; init; }
 }
 
@@ -205,7 +216,7 @@ internal enum Stopped
 /// <summary>
 /// One node's process, and its status; the status is null if the node does not answer.
 /// </summary>
-/// <param name="Pid">Null also for a node outside this home; so is its data folder.</param>
+/// <param name="Pid">The process id; null if the node is not running or its process is unknown.</param>
 internal sealed record NodeReport(
     string Node, string Url, int? Pid, string? Data, ClusterStatus? Status,
     [property: JsonIgnore] Silence? Silence = null)

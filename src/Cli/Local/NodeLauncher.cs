@@ -3,7 +3,7 @@ using OrleansKv.Cli.Clusters;
 
 namespace OrleansKv.Cli.Local;
 
-/// <summary>The node's program and how it is started.</summary>
+/// <summary>Starts the server program, to run a node, recover its data or check its options.</summary>
 /// <param name="restore">The backup with which a new cluster begins; null: none.</param>
 internal sealed class NodeLauncher(string dll, Home home, string? restore = null)
 {
@@ -41,12 +41,13 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
     }
 
     /// <summary>
-    /// The node program, to write what the data folder of a stopped node holds to a backup file. It prints reports.
+    /// Returns the command that writes a stopped node's data to a backup file, and prints progress reports as JSON
+    /// lines.
     /// </summary>
     public ProcessStartInfo Recovery(string folder, string file) =>
         Captured(["--recover-to", file, "--config", home.ConfigurationPath, "--data", folder]);
 
-    /// <summary>The node program, to verify the options of a node without starting it.</summary>
+    /// <summary>Returns the command that verifies a node's options without starting the node.</summary>
     /// <param name="arguments">The arguments of the node.</param>
     public ProcessStartInfo Check(IEnumerable<string> arguments) => Captured(["--check", .. arguments]);
 
@@ -59,14 +60,14 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
     }
 
     /// <summary>
-    /// Limits the heaps of Linux's native memory allocator, which otherwise has up to eight for each core, with holes
-    /// in each. Two save about 30 MB at the same speed.
+    /// Limits glibc's allocator to two arenas instead of up to eight per core, each of which fragments. This saves
+    /// about 30 MB at the same speed.
     /// </summary>
     private static void LimitHeaps(ProcessStartInfo start) => start.Environment.TryAdd("MALLOC_ARENA_MAX", "2");
 
     /// <summary>
-    /// Profile-guided optimization makes a node faster in the end, but triples the work of its compiler. If the nodes
-    /// have no processors to spare for that, they are slow for half a minute instead of ten seconds.
+    /// Turns off profile-guided optimization, which makes a node faster eventually, but triples the work of the JIT
+    /// compiler. Without spare cores, nodes would be slow for half a minute instead of ten seconds.
     /// </summary>
     private static void SkipProfiling(ProcessStartInfo start)
     {
@@ -91,7 +92,7 @@ internal static class NodeLog
     /// <summary>The size in MiB below which a running node keeps its log, on systems where it can.</summary>
     public const int Limit = 10;
 
-    /// <summary>The log of an earlier run may be above the limit.</summary>
+    /// <summary>Moves the log of an earlier run aside if it exceeds the size limit.</summary>
     public static void Rotate(string path)
     {
 #pragma warning disable RS0030 // both names are of logs
@@ -114,7 +115,9 @@ internal static class NodeLog
                 : $"{node} ended without output; its log is {path}");
     }
 
-    /// <summary>The reason in the node's last message 113; null if there is none.</summary>
+    /// <summary>
+    /// Returns the reason in the node's last log message that its silo is not up (event 113); null if there is none.
+    /// </summary>
     public static string? WhySiloIsDown(string path, string node, long from)
     {
         var before = $"The silo of {node} is not up: ";

@@ -9,10 +9,13 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
     /// <summary>The lowest feature level at which the nodes of this release serve beside those of another.</summary>
     private const int SharedLevel = 5;
 
-    /// <summary>What was stopped is started again, also when a pipe behind the command, as | head, has ended.</summary>
+    /// <summary>
+    /// A terminal that defers output errors, so that stopped nodes are started again even if the output pipe closes, as
+    /// with "| head".
+    /// </summary>
     private readonly Terminal _steady = terminal with { Out = new DeferredErrorWriter(terminal.Out) };
 
-    /// <summary>Clients are not served meanwhile.</summary>
+    /// <summary>Stops all nodes and starts them again. The cluster is unavailable in between.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         using (var cluster = new LocalCluster(home, home.Cluster(), terminal.Time))
@@ -24,7 +27,9 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         return code;
     }
 
-    /// <summary>The next node is restarted only when the one before serves and has caught up.</summary>
+    /// <summary>
+    /// Restarts the nodes one at a time, and waits for each to be ready and caught up before the next.
+    /// </summary>
     public async Task<int> RollAsync(CancellationToken cancellation)
     {
         using var cluster = new LocalCluster(home, home.Cluster(), terminal.Time);
@@ -74,7 +79,7 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         var begin = terminal.Time.GetTimestamp();
         var end = await cluster.StopAsync(node, CancellationToken.None);
         if (end == Stopped.Killed) terminal.Error.WriteLine(Stopping.OfStop(cluster, node, end));
-        // What was stopped is started again, whatever the user has pressed meanwhile.
+        // A stopped node is started again even if the user has pressed Ctrl-C.
         var started = await cluster.StartAsync(node, program, CancellationToken.None);
         var notReady = await cluster.WaitReadyAsync(started, LocalCluster.StartTimeout, cancellation);
         var problem = notReady is null

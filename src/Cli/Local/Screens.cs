@@ -106,13 +106,14 @@ internal static class Screens
             report.Url, Number(self?.Keys), Print.Size(self?.DiskBytes), Lag(report));
     }
 
-    // The largest lag behind any other node: a node reports, for each other node, how many changes it has not
-    // examined yet.
-    /// <summary>Newer changes are on their way to a node that has caught up: it misses none.</summary>
+    /// <summary>
+    /// Formats the node's largest lag: the number of a peer's changes that it has not examined yet. A peer with which
+    /// it has caught up counts as 0, because newer changes are already on their way.
+    /// </summary>
     public static string Lag(NodeReport report) =>
         Number(report.Status?.Nodes.Max(n => n.CaughtUp == true ? 0 : n.Lag));
 
-    /// <summary>Short, so that a table with millions of keys still fits 80 columns.</summary>
+    /// <summary>Formats a count, abbreviating millions and billions so that tables fit 80 columns.</summary>
     public static string Number(long? value) => value switch
     {
         null => "-",

@@ -48,7 +48,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         return await new LiveNodes(terminal, [.. samplers], new(terminal, home, cluster)).RunAsync(cancellation);
     }
 
-    /// <param name="wait">Until the nodes serve and have caught up.</param>
+    /// <param name="wait">Whether to wait first until the nodes are ready and have caught up.</param>
     public async Task<int> StatusAsync(string? name, CancellationToken cancellation, bool wait = false)
     {
         using var cluster = Open();
@@ -76,7 +76,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         return await new LiveNodes(terminal, [.. samplers]).RunAsync(cancellation);
     }
 
-    /// <summary>Servers anywhere: their processes are not known here.</summary>
+    /// <summary>Shows the status of servers that may be remote, without consulting local pid files.</summary>
     /// <inheritdoc cref="StatusAsync"/>
     public async Task<int> StatusOfAsync(
         IReadOnlyList<Server> servers, CancellationToken cancellation, bool wait = false)
@@ -135,7 +135,10 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
 
     private LocalCluster Open() => new(home, home.Cluster(), terminal.Time);
 
-    /// <summary>A node needs a cluster file: the default home gets the default one.</summary>
+    /// <summary>
+    /// Opens the local cluster for starting nodes. Unless KV_HOME is set, a missing cluster file is created with the
+    /// defaults.
+    /// </summary>
     private LocalCluster OpenToStart()
     {
         home.Cluster(); // a home that the user has named must have one

@@ -10,12 +10,14 @@ namespace OrleansKv.Cli.Local;
 internal sealed class SiloWait(
     TimeProvider time, Func<string, CancellationToken, Task<NodeReport>> reportOf, Func<string, string?> loggedReason)
 {
-    /// <summary>A node gives its silo as long to start.</summary>
+    /// <summary>The longest wait for the silos, which matches a node's own timeout for starting its silo.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Returns once all silos are up and agree on the owners, or further waiting is useless.</summary>
+    /// <summary>
+    /// Returns once all silos are up and agree on which nodes own keys, or further waiting is useless.
+    /// </summary>
     /// <param name="progress">Gets a line if there is something to wait for.</param>
     /// <returns>A warning for each silo that is not known to be up; none if a node has ended.</returns>
     public async Task<IReadOnlyList<string>> RunAsync(

@@ -27,7 +27,7 @@ internal static class StatusVoters
         return $"{what}: {change.Step}" + (change.Progress is { } part ? $", {Math.Floor(part * 100):0} %" : "");
     }
 
-    /// <returns>Null if the number is odd.</returns>
+    /// <returns>A warning that an even number of voters adds no fault tolerance; null if the number is odd.</returns>
     public static string? EvenWarning(int voters) => voters % 2 != 0
         ? null
         : $"{voters} voters tolerate no more failures than {voters - 1}: use an odd number.";

@@ -5,20 +5,20 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Local;
 
-/// <param name="BasePort">Null for the default.</param>
-/// <param name="Membership">As in <see cref="Home.MakeCluster"/>.</param>
-/// <param name="IsStandalone">As in <see cref="Home.IsStandalone"/>; null: as before.</param>
+/// <param name="BasePort">The first HTTP port; null for the default.</param>
+/// <param name="Membership">The value of --membership; null if it was not given.</param>
+/// <param name="IsStandalone">Whether the nodes run without silos; null keeps the previous setting.</param>
 internal sealed record UpOptions(
     bool Detach, int? BasePort, bool Json, string? Membership = null, bool? IsStandalone = null)
 {
     /// <summary>The backup with which a new cluster begins; null: none.</summary>
     public string? Restore { get; init; }
 
-    /// <summary>How many a new cluster has; null for the default.</summary>
+    /// <summary>The number of nodes in a new cluster; null for the default.</summary>
     public int? Nodes { get; init; }
 }
 
-/// <summary>'up': the whole local cluster, from nothing to ready.</summary>
+/// <summary>'up': creates the local cluster if necessary, starts its nodes, and waits until they are ready.</summary>
 internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
 {
     public async Task<int> RunAsync(CancellationToken cancellation)
@@ -101,7 +101,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     private static string[] ReadyNodes(List<Started> started, NotReady?[] ends) =>
         [.. started.Where((_, i) => ends[i] is null).Select(s => s.Node)];
 
-    /// <returns>The same ends, except for nodes that have exited meanwhile.</returns>
+    /// <returns>The given start results, updated for nodes that exited during the wait.</returns>
     private async Task<NotReady?[]> WaitForSilosAsync(
         LocalCluster cluster, List<Started> started, NotReady?[] ends, CancellationToken cancellation)
     {

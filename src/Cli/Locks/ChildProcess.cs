@@ -12,14 +12,17 @@ namespace OrleansKv.Cli.Locks;
 /// <param name="Exit">Its exit code, or 128 + the signal that ended it.</param>
 internal sealed record ChildProcess(int Id, Task<int> Exit)
 {
-    /// <summary>Enough for posix_spawnattr_t, sigset_t and struct sigaction of every C library.</summary>
+    /// <summary>A buffer size that fits posix_spawnattr_t, sigset_t and struct sigaction in every C library.</summary>
     private const int OpaqueBytes = 1024;
 
     private const nint Default = 0, Ignore = 1;
 
     private static int OpenFilesLimit => OperatingSystem.IsLinux() ? 7 : 8;
 
-    /// <summary>From this call on, <see cref="Process"/> does not notice the end of the children of kv.</summary>
+    /// <summary>
+    /// Starts the command. On Unix, <see cref="Process"/> no longer notices the exit of any child of kv after this
+    /// call.
+    /// </summary>
     /// <param name="variables">Added to the environment.</param>
     /// <exception cref="Win32Exception">It could not be started.</exception>
     public static ChildProcess Start(IReadOnlyList<byte[]> command, IReadOnlyDictionary<string, string> variables)
@@ -64,7 +67,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
         _ = InitAttributes(attributes);
         _ = SetFlags(attributes, ResetSignals);
         _ = SetDefaultSignals(attributes, SignalsToReset());
-        // No attribute sets a limit, so kv has the caller's for a moment.
+        // posix_spawn cannot set the child's open file limit, so kv briefly adopts its caller's limit for the child to
+        // inherit.
         _ = GetLimit(OpenFilesLimit, out var own);
         _ = SetLimit(OpenFilesLimit, own with { Soft = Inheritance.OpenFiles(own.Hard) ?? own.Soft });
         var error = PosixSpawn(out var id, argv[0], 0, attributes, argv, envp);
@@ -75,8 +79,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
     }
 
     /// <summary>
-    /// The runtime ignores SIGPIPE: "yes | head" would print an error. glibc would leave the command with its own two
-    /// signals ignored.
+    /// Returns the signals to reset to their defaults in the child. One is SIGPIPE, which .NET ignores, so a pipeline
+    /// into head would print an error. The others are glibc's two internal signals, which it would leave ignored.
     /// </summary>
     private static ulong[] SignalsToReset()
     {
@@ -89,7 +93,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
     }
 
     /// <summary>
-    /// Waits for a child process, and meanwhile reaps the other children: the guard, and as process 1 all orphans.
+    /// Waits for a child and returns its exit code. Meanwhile it reaps other children: the lock's guard process and, if
+    /// kv is process 1, all orphans.
     /// </summary>
     private static int WaitFor(int id)
     {

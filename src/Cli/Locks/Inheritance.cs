@@ -6,19 +6,20 @@ using System.Text;
 namespace OrleansKv.Cli.Locks;
 
 /// <summary>
-/// What kv got from its caller and owes to a command, but no longer has: the runtime raises the limit of open files,
-/// takes over SIGPIPE and SIGTERM and decodes the environment, and the kv script sets variables. The script describes
-/// its caller in variables that begin with <see cref="Marker"/>.
+/// Reconstructs the process state that kv's caller passed in, so that a child command can inherit it. By now .NET has
+/// raised the open file limit, taken over SIGPIPE and SIGTERM and decoded the environment, and the kv script has set
+/// variables. The script saves the original state in variables that begin with <see cref="Marker"/>.
 /// </summary>
 internal static class Inheritance
 {
     private const string Marker = "KV_CALLER_";
 
-    /// <summary>The soft limit of open files; null if it is unknown.</summary>
+    /// <summary>The soft open file limit of kv's caller; null if it is unknown.</summary>
     /// <param name="hardLimit">The hard limit of this process.</param>
     public static nuint? OpenFiles(nuint hardLimit) =>
         Described("FILES") is { } described ? Number(described) : OpenFilesOfParent(hardLimit);
 
+    /// <summary>Whether kv's caller ignores a signal.</summary>
     /// <param name="signal">Its name without SIG.</param>
     public static bool Ignores(string signal) =>
         Described("TRAPS")?.Contains($"'' SIG{signal}", StringComparison.Ordinal) == true;
@@ -39,7 +40,10 @@ internal static class Inheritance
         ];
     }
 
-    /// <summary>A parent with another hard limit has set the limits for kv, so its own say nothing.</summary>
+    /// <summary>
+    /// Reads the parent process's soft open file limit. Returns null if its hard limit differs from ours, since it has
+    /// then set separate limits for kv.
+    /// </summary>
     private static nuint? OpenFilesOfParent(nuint hardLimit)
     {
         try

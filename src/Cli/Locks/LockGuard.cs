@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace OrleansKv.Cli.Locks;
 
 /// <summary>
-/// A second process that ends the command if kv cannot: because it was killed, or is stopped while its lease runs out.
-/// kv writes it a line for each renewal, with the deadline on the monotonic clock, which processes share.
+/// A watchdog process that ends the command of 'kv lock' if kv cannot, because kv was killed or is suspended while its
+/// lease runs out. After each renewal, kv sends it the new deadline on the monotonic clock, which all processes share.
 /// </summary>
 /// <remarks>A process group would not do, because the command could not read the terminal.</remarks>
 internal sealed class LockGuard(Process process) : IDisposable
@@ -16,7 +16,10 @@ internal sealed class LockGuard(Process process) : IDisposable
 
     private readonly Lock _gate = new();
 
-    /// <summary>Returns when the guard reads its input: it would otherwise begin with an outdated deadline.</summary>
+    /// <summary>
+    /// Starts the guard process and waits until it is ready for input. It would otherwise begin with an outdated
+    /// deadline.
+    /// </summary>
     /// <exception cref="CliException">It did not start.</exception>
     public static async Task<LockGuard> StartAsync(CancellationToken cancellation)
     {
@@ -34,7 +37,7 @@ internal sealed class LockGuard(Process process) : IDisposable
         throw new CliException(ExitCode.Internal, $"The process that guards the command did not start. {reason}");
     }
 
-    /// <summary>The program of the guard's process.</summary>
+    /// <summary>The entry point of the guard process.</summary>
     public static async Task<int> RunAsync(Terminal terminal)
     {
         // Out of kv's process group, so that neither Ctrl-C nor Ctrl-Z reaches it.
@@ -48,7 +51,7 @@ internal sealed class LockGuard(Process process) : IDisposable
         {
             while (await terminal.In.ReadLineAsync() is { } line) Volatile.Write(ref deadline, Number(line));
         });
-        // kv has the first quarter of the time to act itself.
+        // Leave kv the first quarter of the grace period to end the command itself.
         TimeSpan Left() =>
             terminal.Time.GetElapsedTime(terminal.Time.GetTimestamp(), Volatile.Read(ref deadline)) + (windDown / 4);
         while (!reading.IsCompleted && Left() > TimeSpan.Zero)
@@ -59,7 +62,8 @@ internal sealed class LockGuard(Process process) : IDisposable
     }
 
     /// <summary>
-    /// Starts the command. It is unguarded until the guard has its id, so the rest of that line is sent beforehand.
+    /// Starts the command and sends its process id to the guard process. The rest of that message is sent beforehand,
+    /// to minimize the time in which the command is unguarded.
     /// </summary>
     public ChildProcess Run(Func<ChildProcess> start, LockLease lease, TimeSpan windDown)
     {
@@ -81,6 +85,7 @@ internal sealed class LockGuard(Process process) : IDisposable
         }
     }
 
+    /// <summary>Stops the guard process.</summary>
     /// <returns>Whether the guard had begun to end the command.</returns>
     public async Task<bool> DismissAsync()
     {

@@ -24,7 +24,7 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
 
     public async Task<int> LeaderAsync(string name, bool follows, CancellationToken cancellation)
     {
-        // Also before a watch, which would wait silently for a cluster that cannot be reached.
+        // Read the leader even before a watch, which would wait silently if the cluster is unreachable.
         var leader = await client.GetLeaderAsync(name, cancellation);
         if (follows)
             await foreach (var next in client.WatchLeaderAsync(name, cancellation)) Show(name, next);

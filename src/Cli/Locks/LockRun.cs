@@ -8,7 +8,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     private readonly Lock _gate = new();
     private ProcessTree? _tree;
 
-    /// <param name="command">Empty: none.</param>
+    /// <param name="command">The program and its arguments; empty to hold the lock until an interrupt.</param>
     /// <returns>The exit code of the command.</returns>
     public async Task<int> RunAsync(
         LockOptions options, TimeSpan wait, IReadOnlyList<byte[]> command, CancellationToken cancellation)
@@ -29,7 +29,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
             && await client.GetLeaderAsync(name, cancellation) is { } holder)
             terminal.Error.WriteLine(Print.Visible($"Waiting for '{name}', which is held by {holder.Value}."));
         if (await client.TryAcquireLockAsync(name, wait, options, cancellation) is { } lease) return lease;
-        // If the store is the reason, this read says so.
+        // If the real cause is an unavailable store, this read throws and reports that instead.
         throw new CliException(
             ExitCode.ConditionFailed,
             await client.GetLeaderAsync(name, cancellation) is { } other
@@ -47,7 +47,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         var isLost = lease.Lost.IsCancellationRequested;
         var ending = isLost ? _tree!.EndAsync(windDown) : _tree!.EndLeftoversAsync(await exit, windDown);
-        // After a loss the guard would only repeat the signal.
+        // If the lock was lost, stop the guard process without waiting, since it would only send the signal again.
         if (!isLost) await ending;
         isLost |= await guard.DismissAsync();
         await ending;
@@ -73,7 +73,9 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         }
     }
 
-    /// <summary>The lock is held until the command has ended, whatever it makes of the signal.</summary>
+    /// <summary>
+    /// Forwards a signal to the command. The lock stays held until the command exits, however it handles the signal.
+    /// </summary>
     /// <returns>False if there is no command yet.</returns>
     private bool Forward(int signal)
     {

@@ -5,20 +5,21 @@ using System.Runtime.InteropServices;
 namespace OrleansKv.Cli.Locks;
 
 /// <summary>
-/// A command and its descendants. They stay in kv's process group, so that they can use its terminal; so they are found
-/// by their parents, and remembered from the first signal on, because a parent may end before its children.
+/// A command and its descendants. They stay in kv's process group so that they can use its terminal, and must therefore
+/// be found through their parent ids. They are remembered from the first signal on, because a parent may exit before
+/// its children.
 /// </summary>
 internal sealed class ProcessTree(int root, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>When each one started: long after a signal, another process may have its id.</summary>
+    /// <summary>The start time of each known process by its id, to detect an id that has been reused.</summary>
     private readonly Dictionary<int, string?> _members = new() { [root] = null };
     private volatile bool _isSignaled;
     private volatile bool _isStopping;
 
     /// <summary>
-    /// The signals that one process sends to another: all but those of job control, of faults and of the runtime.
+    /// The signals that kv forwards to the command: all except those for job control, faults and the .NET runtime.
     /// </summary>
     public static IEnumerable<int> Passed
     {
@@ -36,8 +37,8 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     }
 
     /// <summary>
-    /// A request to stop goes to every process: a shell runs its trap only once its child has ended. Any other signal
-    /// goes to the command alone, which decides what it means for its children.
+    /// Forwards a signal. A request to stop goes to every process: a shell runs its trap only once its child has ended.
+    /// Any other signal goes to the command alone, which decides what it means for its children.
     /// </summary>
     public void Forward(int signal)
     {
@@ -52,13 +53,13 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     }
 
     /// <summary>
-    /// Ends what a command left behind that was asked to stop, or that failed after another signal: it must not run
-    /// without the lock.
+    /// Ends the command's remaining descendants, so that they do not run without the lock. This applies only if the
+    /// command was asked to stop, or failed after another signal.
     /// </summary>
     public Task EndLeftoversAsync(int exitCode, TimeSpan windDown) =>
         _isStopping || (_isSignaled && exitCode != 0) ? EndAsync(windDown) : Task.CompletedTask;
 
-    /// <summary>SIGTERM, and SIGKILL for what still runs after the given time.</summary>
+    /// <summary>Sends SIGTERM to all processes, and SIGKILL to those still running after the given time.</summary>
     public async Task EndAsync(TimeSpan windDown)
     {
         if (OperatingSystem.IsWindows())
@@ -73,7 +74,10 @@ internal sealed class ProcessTree(int root, TimeProvider time)
         foreach (var member in RunningPids()) Signal.Send(member, Signal.Kill);
     }
 
-    /// <returns>Parents before their children: a shell must not see its child end, and start the next one.</returns>
+    /// <returns>
+    /// The ids of the running processes, parents first, so that a shell is signaled before it can see its child exit
+    /// and start the next one.
+    /// </returns>
     private int[] RunningPids()
     {
         var all = (OperatingSystem.IsLinux() ? FromProc() : FromPs()).Where(p => !p.State.StartsWith('Z')).ToArray();

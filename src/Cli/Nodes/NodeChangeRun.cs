@@ -22,10 +22,15 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     /// <summary>How long to wait for a node that was started a moment ago.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The nodes read their cluster file every second.</summary>
+    /// <summary>
+    /// How long to wait for the voters to notice a new node in their cluster file, which they read every second.
+    /// </summary>
     private static readonly TimeSpan FileTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The change has ended by then: catching up only decides how soon another node may be stopped.</summary>
+    /// <summary>
+    /// How long to wait for the nodes to catch up after a change. A timeout is only a warning, since catching up just
+    /// decides how soon another node may be stopped.
+    /// </summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ClusterWatch _cluster = new(terminal.Time, connection);
@@ -77,7 +82,10 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
             + $"The voters are {Text(end.Voters ?? [])}.");
     }
 
-    /// <summary>The cluster checks the same; this avoids starting nodes for a change that it refuses.</summary>
+    /// <summary>
+    /// Refuses a change that would result in too many voters. The cluster checks this too, but only after the new nodes
+    /// have been started.
+    /// </summary>
     private static void Check(NodeChange change, ClusterStatus? status)
     {
         if (change.Add.Count == 0 || status?.Voters is not { } voters) return;
@@ -156,7 +164,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         {
             await _cluster.PollLaterAsync(cancellation);
             var status = _cluster.Newest;
-            // A ready voter shares its configuration with a majority. A removed node has learned a chosen one.
+            // These statuses can be trusted: a ready voter shares its configuration with a majority, and a removed node
+            // has learned a committed one.
             if (status is { Change: null } and ({ Ready: true } or { Removed: true }))
             {
                 if (change.IsDoneIn(status)) return status;
@@ -172,7 +181,10 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         }
     }
 
-    /// <summary>After a replacement, the other nodes may need a moment to see that the new disk votes.</summary>
+    /// <summary>
+    /// Whether a node with a replaced disk may still show up as a voter. The other nodes can take a moment to see its
+    /// vote.
+    /// </summary>
     private bool MayJoin(NodeChange change) =>
         change.Replace is { } node && _cluster.Of(node) is { ProblemCode: not ProblemCodes.NoVote };
 
@@ -202,7 +214,9 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
             : null;
     }
 
-    /// <summary>Afterwards a removed node may be stopped, and so may any one voter.</summary>
+    /// <summary>
+    /// Waits until the voters have caught up. After that it is safe to stop the removed nodes, and any one voter.
+    /// </summary>
     private async Task CatchUpAsync(NodeChange change, ClusterStatus end, CancellationToken cancellation)
     {
         bool IsBehind(ClusterStatus node) => end.HasMember(node.Node) && (node.Ready
@@ -259,7 +273,9 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         return ExitCode.Ok;
     }
 
-    /// <summary>Numbers change all the time; any other difference is shown immediately.</summary>
+    /// <summary>
+    /// Prints a progress line. Lines that differ only in their numbers are throttled; others appear immediately.
+    /// </summary>
     private void Show(string line)
     {
         static string Words(string text) => string.Concat(text.Where(char.IsLetter));

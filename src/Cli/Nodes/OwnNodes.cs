@@ -5,8 +5,8 @@ using OrleansKv.Cli.Local;
 namespace OrleansKv.Cli.Nodes;
 
 /// <summary>
-/// The part of a change of nodes that an operator does elsewhere, for a cluster of 'kv up': the cluster file, the
-/// certificates, the folders and the processes.
+/// Automates the manual steps of adding and removing nodes for a cluster that 'kv up' runs: it manages the cluster
+/// file, certificates, data folders and processes.
 /// </summary>
 internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool json) : IDisposable
 {
@@ -16,7 +16,9 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
 
     private Home Home => cluster.Home;
 
-    /// <returns>Null unless the servers are nodes on loopback addresses that kv has started from this home.</returns>
+    /// <returns>
+    /// Null unless the servers are nodes of the local cluster, on loopback addresses and started by kv.
+    /// </returns>
     public static OwnNodes? Of(Terminal terminal, Connection connection, bool json)
     {
         if (connection.Home.Existing() is not { } file) return null;
@@ -29,7 +31,9 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
         return null;
     }
 
-    /// <summary>Lists the nodes in the cluster file and starts them, as far as an earlier run has not.</summary>
+    /// <summary>
+    /// Adds the nodes to the cluster file and starts them, skipping steps that an earlier run has completed.
+    /// </summary>
     /// <returns>The nodes that were started on an empty folder.</returns>
     public async Task<IReadOnlyList<string>> StartAsync(
         IReadOnlyList<string> nodes, ClusterWatch seen, CancellationToken cancellation)

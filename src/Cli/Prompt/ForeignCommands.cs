@@ -47,7 +47,7 @@ internal static class ForeignCommands
         ["LOCKS"] = "locks",
     };
 
-    /// <returns>Null if there is no such command here.</returns>
+    /// <returns>Advice on what to type at the prompt instead; null if kv has no equivalent.</returns>
     public static string? AtPrompt(string word)
     {
         var name = NameOf(word);
@@ -57,7 +57,7 @@ internal static class ForeignCommands
             : null;
     }
 
-    /// <returns>Null if there is no such command here.</returns>
+    /// <returns>Advice on what to type on the command line instead; null if kv has no equivalent.</returns>
     public static string? OneShot(string word) => NameOf(word).ToUpperInvariant() switch
     {
         "EXIT" or "QUIT" or "TIMING" => "it works only at the prompt, which 'kv' alone opens",
@@ -83,7 +83,7 @@ internal static class ForeignCommands
         _ => "",
     };
 
-    // On a command line the options have other names, which its own help lists.
+    // The usage without its options, which have other names on the command line than at the prompt.
     private static string Lower(WordHelp word) =>
         word.Name.ToLowerInvariant() + word.Usage[word.Name.Length..].Split(" [", 2)[0];
 }

@@ -2,7 +2,7 @@ using OrleansKv.Cli.Editing;
 
 namespace OrleansKv.Cli.Prompt;
 
-/// <summary>HELP: all words on a screen of 80 columns, or one with an example.</summary>
+/// <summary>Prints the prompt's HELP: all commands within 80 columns, or one command with an example.</summary>
 internal static class HelpText
 {
     private static readonly string[] Writing =

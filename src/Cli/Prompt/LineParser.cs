@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Prompt;
 
 /// <summary>Parses a prompt line into a command.</summary>
 /// <param name="readFile">Reads the value that @file stands for.</param>
-/// <param name="warn">Gets what a valid line probably does not mean.</param>
+/// <param name="warn">Receives warnings about a line that is valid, but probably not what the user meant.</param>
 internal sealed class LineParser(Func<string, Content> readFile, Action<string>? warn = null)
 {
     /// <summary>
@@ -15,7 +15,9 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     /// </summary>
     private readonly Dictionary<string, Content> _files = [];
 
-    /// <summary>A # after a command begins a comment only if it cannot be an argument, as it is in SET k #.</summary>
+    /// <summary>
+    /// Parses a line. A # after a command begins a comment only if it cannot be an argument, as it is in SET k #.
+    /// </summary>
     /// <exception cref="CliException">The line is not a known command, or uses one wrongly.</exception>
     public Line Parse(string text)
     {
@@ -82,7 +84,10 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
                     + "put it in quotes.");
     }
 
-    /// <summary>Without the words themselves, which may be passwords.</summary>
+    /// <summary>
+    /// Warns of escapes, comments and options that may not be read as intended. It does not print values, which may be
+    /// passwords.
+    /// </summary>
     private void Warn(string word, List<Token> tokens)
     {
         if (tokens.FindIndex(token => token.BareEscape is not null) is >= 0 and var at)
@@ -255,7 +260,7 @@ internal abstract record Line
     /// <param name="On">Null: show the current setting.</param>
     public sealed record Timing(bool? On) : Line;
 
-    /// <param name="About">Null: all words.</param>
+    /// <param name="About">The command to explain; null to list all commands.</param>
     public sealed record Help(WordHelp? About) : Line;
 
     public sealed record Exit : Line;

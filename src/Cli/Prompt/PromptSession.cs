@@ -8,7 +8,9 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Prompt;
 
-/// <summary>'kv' alone: a prompt for one server. Reading from a pipe, a script of the same words.</summary>
+/// <summary>
+/// The interactive prompt that 'kv' opens without a command. If the input is a pipe, it runs the lines as a script.
+/// </summary>
 internal sealed class PromptSession(
     Terminal terminal, Home home, StoreClient client, ServerChoice choice, bool json)
 {
@@ -28,7 +30,7 @@ internal sealed class PromptSession(
     private string Names =>
         string.Join(", ", _servers.Servers.Select(s => s.Name).Order(StringComparer.Ordinal));
 
-    /// <returns>Reading from a pipe, the code of the first failure; on a terminal, 0.</returns>
+    /// <returns>The exit code: that of the first failure in a script, and 0 on a terminal.</returns>
     public async Task<int> RunAsync(bool asks, CancellationToken cancellation)
     {
         if (terminal.Interactive) await ChooseAsync(asks, cancellation);
@@ -91,8 +93,10 @@ internal sealed class PromptSession(
     private void Warn(string text) =>
         Print.Warning(terminal, terminal.InputIsTerminal ? text : $"Line {_firstLine}: {text}", json);
 
-    /// <summary>Pasted text may be several commands; they stop at the first one that cannot be parsed.</summary>
-    /// <returns>True to leave.</returns>
+    /// <summary>
+    /// Runs the entered text, which may be several pasted commands. It stops at the first usage error.
+    /// </summary>
+    /// <returns>True if the session should end.</returns>
     private async Task<bool> CarryOutAllAsync(string text)
     {
         var statements = terminal.HasScreen ? [.. PromptStatement.Split(text).Select(s => s.Text)] : new[] { text };
@@ -138,7 +142,7 @@ internal sealed class PromptSession(
         return new(terminal, terminal.Keyboard, new(History.PathOf(terminal)), completer);
     }
 
-    /// <returns>True to leave.</returns>
+    /// <returns>True if the session should end.</returns>
     private async Task<bool> ExecuteAsync(string text)
     {
         var scope = terminal.Interrupts.Begin();
@@ -224,7 +228,7 @@ internal sealed class PromptSession(
         return known is not null;
     }
 
-    // Not on standard output, which a script may read.
+    // The timing goes to standard error, because a script may read standard output.
     private void Timing(long begin)
     {
         var elapsed = terminal.Time.GetElapsedTime(begin).TotalMilliseconds;
@@ -250,9 +254,7 @@ internal sealed class PromptSession(
     }
 }
 
-/// <summary>
-/// Keys for completion: what a server answers quickly, or nothing, because the user is waiting.
-/// </summary>
+/// <summary>Looks up keys for tab completion. It gives up quickly, because the user is waiting.</summary>
 internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposable
 {
     /// <summary>
@@ -272,7 +274,8 @@ internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposabl
         {
             var attempt = await _attempts.TryAsync(server, request, MaxWait, cancellation);
             if (attempt is Attempt<KvReply>.Answered({ Succeeded: true } reply, _)) return Read(reply.Body);
-            // A refused connection fails immediately; a silent server costs its second only once.
+            // Try the next server only after a refused connection, which is quick, so that the user waits for at most
+            // one timeout.
             if (attempt is not Attempt<KvReply>.Refused) break;
         }
         return Candidates.None;

@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Shell;
 /// A progress bar on a terminal, otherwise a line every few seconds. On standard error, because the data may go to
 /// standard output.
 /// </summary>
-/// <param name="total">Bytes in total; 0 if unknown.</param>
+/// <param name="total">The total amount of work, in bytes or keys; 0 if unknown.</param>
 internal sealed class BulkProgress(Terminal terminal, string what, long total) : IAsyncDisposable
 {
     private static readonly TimeSpan Bar = TimeSpan.FromMilliseconds(200);
@@ -16,7 +16,7 @@ internal sealed class BulkProgress(Terminal terminal, string what, long total) :
     private Task _showing = Task.CompletedTask;
 
     /// <param name="tick">Called about once a second; may be null.</param>
-    /// <param name="measure">Entries and bytes so far.</param>
+    /// <param name="measure">Returns the entries done so far, and the progress in the unit of the total.</param>
     public void Every(Action? tick, Func<(long Entries, long Bytes)> measure) =>
         _showing = terminal.ErrorIsTerminal
         ? ShowBarAsync(tick, measure)
@@ -73,7 +73,7 @@ internal sealed class BulkProgress(Terminal terminal, string what, long total) :
         }
         catch (OperationCanceledException)
         {
-            // The end; the last state is drawn below.
+            // The work has finished. The caller still draws the final state.
         }
     }
 }

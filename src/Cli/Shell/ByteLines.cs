@@ -10,7 +10,7 @@ internal readonly record struct ByteLine(ReadOnlyMemory<byte> Bytes, bool IsCut)
 internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes)
 {
     /// <summary>
-    /// The longest line that is kept, in bytes: the longest value with every character as \u0041, twice over.
+    /// The longest line that is kept, in bytes: over twice the longest value with every character escaped like \u0041.
     /// </summary>
     public const int MaxBytes = 16 * 1024 * 1024;
 

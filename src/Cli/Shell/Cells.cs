@@ -57,7 +57,10 @@ internal static class Cells
         return width;
     }
 
-    /// <summary>The width of the widest part: the parts of a joined emoji are drawn as one.</summary>
+    /// <summary>
+    /// Returns the width of one displayed character in cells. That is the width of its widest code point, since a
+    /// joined emoji is drawn as one.
+    /// </summary>
     public static int CharacterWidth(ReadOnlySpan<char> character)
     {
         var width = 0;

@@ -1,8 +1,8 @@
 namespace OrleansKv.Cli.Shell;
 
 /// <summary>
-/// Names that stand for something other than a file: '-', /dev/stdout, pipes and devices. They are read and written as
-/// they are; a file that got such a name would replace them.
+/// Handles paths that are not regular files: '-', /dev/stdout, pipes and devices. They are read and written directly,
+/// because renaming a temporary file to such a path would replace the device.
 /// </summary>
 internal static class Devices
 {
@@ -22,9 +22,9 @@ internal static class Devices
     public static bool IsStandardInput(string path) => path == Standard || IsDescriptor(path, 0, "stdin");
 
     /// <summary>
-    /// The terminal for a command that writes data to this path: no message can enter the data. If standard output
-    /// leads there, results go to standard error; if standard error does, as after <c>2>&amp;1</c>, messages are
-    /// dropped. A failure is still reported, by the caller of the command.
+    /// Returns a terminal whose messages cannot mix with the data written to this path. If standard output leads there,
+    /// results go to standard error; if standard error does, as after <c>2>&amp;1</c>, messages are dropped. The
+    /// command's caller still reports a failure.
     /// </summary>
     public static Terminal KeepMessagesOut(Terminal terminal, string path)
     {
@@ -37,7 +37,7 @@ internal static class Devices
     /// <summary>Where messages go while standard output carries a value or a token.</summary>
     public static TextWriter ErrorBesideOutput(Terminal terminal) => KeepMessagesOut(terminal, Standard).Error;
 
-    /// <returns>Null: it is a file, or will be one.</returns>
+    /// <returns>A stream for a pipe or device; null for a regular file, existing or new.</returns>
     /// <exception cref="CliException">Nothing can be written there.</exception>
     public static async Task<Stream?> OpenOutputAsync(Terminal terminal, string path, CancellationToken cancellation)
     {
@@ -55,7 +55,7 @@ internal static class Devices
         return await Task.Run(() => OpenPipe(path, FileAccess.Write), CancellationToken.None).WaitAsync(cancellation);
     }
 
-    /// <returns>Null: it is a file, or there is none.</returns>
+    /// <returns>A stream for standard input, a pipe or a device; null for a regular or missing file.</returns>
     public static Stream? OpenInput(Terminal terminal, string path) =>
         IsStandardInput(path) ? terminal.OpenIn()
         : File.Exists(path) ? OpenPipe(path, FileAccess.Read)
@@ -68,7 +68,7 @@ internal static class Devices
         Directory.Exists("/sys/class/block/" + Path.GetFileName(
             File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path));
 
-    /// <returns>Null if it is a file.</returns>
+    /// <returns>The opened pipe or device; null if the path is a regular file.</returns>
     private static FileStream? OpenPipe(string path, FileAccess access)
     {
         try

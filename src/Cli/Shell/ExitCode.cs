@@ -18,7 +18,7 @@ internal static class ExitCode
     public const int Unavailable = 4;
 
     /// <summary>
-    /// It was sent, and no node confirmed an outcome: it may have taken effect, or may still.
+    /// The request was sent, but no node confirmed an outcome: it may have taken effect, or may still.
     /// </summary>
     public const int Unknown = 5;
 
@@ -30,7 +30,10 @@ internal static class ExitCode
     /// <summary>'doctor' found a problem.</summary>
     public const int Unhealthy = 7;
 
-    /// <summary>EX_TEMPFAIL: few commands use it themselves, and 'lock' passes their codes on.</summary>
+    /// <summary>
+    /// The lock was lost. This is EX_TEMPFAIL, which is unlikely to collide with the exit codes that 'lock' passes on
+    /// from its command.
+    /// </summary>
     public const int LockLost = 75;
 
     /// <summary>Ctrl-C: the code that shells give for SIGINT.</summary>

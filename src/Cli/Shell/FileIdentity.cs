@@ -6,12 +6,15 @@ namespace OrleansKv.Cli.Shell;
 /// <summary>Tells whether two descriptors or paths lead to the same file, pipe or socket.</summary>
 internal static class FileIdentity
 {
-    /// <summary>The layout of <c>struct stat</c> differs, but it begins with device and inode everywhere.</summary>
+    /// <summary>
+    /// The leading bytes of <c>struct stat</c> that identify a file. Its layout varies, but always begins with device
+    /// and inode.
+    /// </summary>
     private const int IdentityBytes = 16;
 
     private const int StatBytes = 512;
 
-    /// <param name="path">Null: standard output.</param>
+    /// <param name="path">The path to compare; null for standard output.</param>
     /// <returns>False on Windows, where it is not determined.</returns>
     public static bool AreSame(string? path, int descriptor)
     {

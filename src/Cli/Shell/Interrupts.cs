@@ -49,7 +49,8 @@ internal sealed class Interrupts : IDisposable
         scope.Dispose();
     }
 
-    /// <returns>False if one was raised before: then the default action, to end the process, applies.</returns>
+    /// <summary>Cancels the innermost scope, as Ctrl-C does.</summary>
+    /// <returns>False if it was already canceled, in which case the signal should end the process.</returns>
     public bool Raise()
     {
         lock (_gate)
@@ -67,7 +68,10 @@ internal sealed class Interrupts : IDisposable
         _outer.Dispose();
     }
 
-    /// <summary>The shell and the system both send the signal, so a second one means nothing.</summary>
+    /// <summary>
+    /// Handles SIGHUP by canceling everything. A second one does not end the process, because both the shell and the
+    /// system send it.
+    /// </summary>
     private void HangUp(PosixSignalContext context)
     {
         context.Cancel = true;

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace OrleansKv.Cli.Shell;
 
-/// <summary>The parser's own message counts lines from 0, and has advice for those who call the parser.</summary>
+/// <summary>
+/// Rewrites JSON parser errors for users. The original messages count lines from 0, and contain advice for programmers.
+/// </summary>
 internal static class JsonErrors
 {
     private static readonly string[] ForProgrammers =

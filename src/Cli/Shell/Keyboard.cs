@@ -59,8 +59,8 @@ internal sealed class Keyboard(Func<ConsoleKeyInfo> read, Func<bool> isPressed) 
     }
 
     /// <summary>
-    /// Terminals send UTF-8, as they are sent UTF-8, also when the locale names another encoding, as in many containers
-    /// and connections over SSH. Windows passes characters, not bytes.
+    /// Reads console input as UTF-8, like the output, even if the locale names another encoding, as it often does in
+    /// containers and over SSH. Windows passes characters, not bytes, and needs no setting.
     /// </summary>
     private static void UseUtf8()
     {
@@ -79,7 +79,9 @@ internal sealed class Keyboard(Func<ConsoleKeyInfo> read, Func<bool> isPressed) 
         return new(next.KeyChar, next.Key, held.HasFlag(shift), alt: true, held.HasFlag(control));
     }
 
-    /// <summary>From a closed terminal the framework returns an endless series of characters without a key.</summary>
+    /// <summary>
+    /// Reads a key, and detects a closed terminal, for which .NET would return characters without a key code forever.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The terminal was closed.</exception>
     private static ConsoleKeyInfo ReadKey()
     {

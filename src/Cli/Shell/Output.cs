@@ -8,7 +8,7 @@ namespace OrleansKv.Cli.Shell;
 /// Standard output. A failed write ends the command, however the command handles other failures: its results
 /// would be lost.
 /// </summary>
-/// <param name="isOptional">What cannot be written is dropped: messages that accompany a result.</param>
+/// <param name="isOptional">Whether write errors are ignored, as for messages on standard error.</param>
 internal sealed class Output(Stream inner, bool isOptional = false) : Stream
 {
     public override bool CanRead => false;
@@ -26,8 +26,8 @@ internal sealed class Output(Stream inner, bool isOptional = false) : Stream
     }
 
     /// <summary>
-    /// The framework's own stream ignores a closed pipe; a file keeps that stream, because it shares its
-    /// position with other writers.
+    /// Opens standard output. A pipe is opened directly, because .NET's console stream ignores a closed pipe. A file
+    /// keeps the console stream, which shares its position with other writers.
     /// </summary>
     public static Output OfProcess()
     {
@@ -42,8 +42,8 @@ internal sealed class Output(Stream inner, bool isOptional = false) : Stream
         new(IsGiven(2) ? Console.OpenStandardError() : Null, isOptional: true);
 
     /// <summary>
-    /// False after <c>>&amp;-</c> or <c>2>&amp;-</c>: then the number of the descriptor is free for the next file or
-    /// connection of this process. What a process opens itself is closed on exec; what it was given is not.
+    /// Whether a descriptor was inherited from the caller. After <c>>&amp;-</c> or <c>2>&amp;-</c> it was not, and its
+    /// number may now belong to a file or connection of this process. Those are recognized by their close-on-exec flag.
     /// </summary>
     public static bool IsGiven(int descriptor)
     {
@@ -60,14 +60,14 @@ internal sealed class Output(Stream inner, bool isOptional = false) : Stream
         }
         catch (Exception e) when (isOptional && IsFailure(e))
         {
-            // Whoever reads them has gone, or their disk is full: the command itself is not affected.
+            // The reader of the messages is gone, or the disk is full. The command itself is not affected.
         }
         catch (Exception e) when (IsFailure(e))
         {
             throw new OutputLostException(e);
         }
 
-        // The second one if it was opened only for reading.
+        // UnauthorizedAccessException means that the descriptor was opened read-only.
         static bool IsFailure(Exception e) => e is IOException or UnauthorizedAccessException;
     }
 
@@ -135,7 +135,10 @@ internal sealed class DeferredErrorWriter(TextWriter inner) : TextWriter
     }
 }
 
-/// <summary>Not an IOException: those come from networks and files, and callers handle them by a retry.</summary>
+/// <summary>
+/// A write to standard output failed. This is not an IOException, which callers would take for a network or file error,
+/// and retry.
+/// </summary>
 internal sealed class OutputLostException(Exception cause) : Exception(cause.Message, cause)
 {
     /// <summary>EPIPE: the reader closed the pipe.</summary>

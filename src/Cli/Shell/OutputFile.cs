@@ -4,7 +4,7 @@ namespace OrleansKv.Cli.Shell;
 
 internal static class OutputFile
 {
-    /// <summary>A file that is locked: ERROR_SHARING_VIOLATION or EWOULDBLOCK.</summary>
+    /// <summary>The error code for a locked file: ERROR_SHARING_VIOLATION or EWOULDBLOCK.</summary>
     private static int InUse =>
         OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
 

@@ -51,7 +51,7 @@ internal static class Print
             if (expires is { } at) w.WriteString("expiresAt", at.UtcDateTime);
         });
 
-    /// <summary>A failed result among several: null in place of its value.</summary>
+    /// <summary>Prints the JSON result for one failed key of a multi-key command, with null as its value.</summary>
     public static void Failed(TextWriter output, string key, int status, int code, string why) =>
         Json(output, w =>
         {
@@ -62,7 +62,7 @@ internal static class Print
             w.WriteString("detail", why);
         });
 
-    /// <summary>"1 key", "1,000 keys".</summary>
+    /// <summary>Formats a count with its noun: "1 key", "1,000 keys".</summary>
     public static string Count(long count, string noun) => $"{count:N0} {noun}{(count == 1 ? "" : "s")}";
 
     public static string Size(long? bytes) => bytes switch
@@ -79,8 +79,8 @@ internal static class Print
         output.WriteLine(OneLine(element.GetRawText()));
 
     /// <summary>
-    /// JSON unparsed: a value that a node accepted may be nested deeper than a writer allows, or not be Unicode. Line
-    /// breaks can only be between its tokens.
+    /// Puts JSON on one line by replacing its line breaks, which can occur only between tokens. It is not parsed, since
+    /// a stored value may be nested too deeply for a writer, or be invalid Unicode.
     /// </summary>
     public static string OneLine(string json) => json.Replace('\r', ' ').Replace('\n', ' ');
 
@@ -125,7 +125,7 @@ internal static class Print
         });
     }
 
-    /// <summary>About a command that is executed all the same; it does not change the exit code.</summary>
+    /// <summary>Prints a warning on standard error. The command continues, and its exit code is not affected.</summary>
     public static void Warning(Terminal terminal, string text, bool json)
     {
         if (json) Json(terminal.Error, w => w.WriteString("warning", text));
@@ -150,8 +150,10 @@ internal static class Print
         var c => char.IsControl(c) || char.IsWhiteSpace(c) || char.GetUnicodeCategory(c) == UnicodeCategory.Format,
     });
 
-    /// <summary>Writes characters as JSON and the prompt read them: \u001b.</summary>
-    /// <param name="isHidden">Gets the index of a character.</param>
+    /// <summary>
+    /// Replaces selected characters with escapes such as \u001b, which both JSON and the prompt read.
+    /// </summary>
+    /// <param name="isHidden">Whether to escape the character at an index.</param>
     public static string Escape(string text, Func<int, bool> isHidden)
     {
         var shown = new StringBuilder(text.Length);

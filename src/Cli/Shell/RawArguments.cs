@@ -4,7 +4,8 @@ using System.Text.Unicode;
 namespace OrleansKv.Cli.Shell;
 
 /// <summary>
-/// The bytes behind the arguments: the runtime makes U+FFFD of what is not UTF-8, and two keys would become one.
+/// Reads command-line arguments as their original bytes. .NET replaces invalid UTF-8 with U+FFFD, which would make
+/// different keys equal.
 /// </summary>
 internal static class RawArguments
 {

@@ -3,14 +3,16 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Cli.Shell;
 
-/// <summary>kill(2): the framework can only send SIGKILL.</summary>
+/// <summary>Sends Unix signals with kill(2), since .NET itself can send only SIGKILL.</summary>
 internal static class Signal
 {
     public const int HangUp = 1, Interrupt = 2, Quit = 3, Kill = 9, BrokenPipe = 13, Terminate = 15, Resize = 28;
 
     public static int Child => OperatingSystem.IsLinux() ? 17 : 20;
 
-    /// <summary>The framework has negative numbers for the signals that it names.</summary>
+    /// <summary>
+    /// Converts a signal to its Unix number. .NET uses negative values for the signals that it names.
+    /// </summary>
     public static int NumberOf(PosixSignal signal) => signal switch
     {
         PosixSignal.SIGHUP => HangUp,
@@ -21,8 +23,8 @@ internal static class Signal
     };
 
     /// <summary>
-    /// It is not an error if the process has already ended. Windows has no signals: there the process is killed, which
-    /// the store survives, with the programs that it started.
+    /// Sends a signal to a process, if it still exists. Windows has no signals, so there the process and its
+    /// descendants are killed, which the store survives.
     /// </summary>
     public static void Send(int pid, int signal)
     {

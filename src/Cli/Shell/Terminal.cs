@@ -22,7 +22,9 @@ internal sealed record Terminal
     /// <inheritdoc cref="FileIdentity.AreSame"/>
     public Func<string?, int, bool> IsSameFile { get; init; } = (_, _) => false;
 
-    /// <summary>After <c>>&amp;-</c>: what is written to <see cref="Out"/> is dropped.</summary>
+    /// <summary>
+    /// Whether standard output is closed, as after <c>>&amp;-</c>. Writes to <see cref="Out"/> are then dropped.
+    /// </summary>
     public bool IsOutputClosed { get; init; }
 
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
@@ -75,10 +77,13 @@ internal sealed record Terminal
         Error = ErrorIsTerminal ? new ScreenWriter(Error) : Error,
     };
 
-    /// <summary>Tables and colors; loaded only by the commands that draw.</summary>
+    /// <summary>
+    /// Creates a console for tables and colors on standard output. Only commands that call this load the drawing
+    /// library.
+    /// </summary>
     public IAnsiConsole Draw() => CreateConsole(Out, OutputIsTerminal);
 
-    /// <summary>As <see cref="Draw"/>, into a text that is shown later.</summary>
+    /// <summary>Like <see cref="Draw"/>, but renders into a buffer that is shown later.</summary>
     public IAnsiConsole DrawOn(TextWriter picture) => CreateConsole(picture, OutputIsTerminal);
 
     public IAnsiConsole DrawOnError() => CreateConsole(Error, ErrorIsTerminal);
@@ -104,7 +109,7 @@ internal sealed record Terminal
         return await Task.Run(In.ReadLine, CancellationToken.None).WaitAsync(cancellation);
     }
 
-    // https://no-color.org: any value but the empty one.
+    // Any non-empty value of NO_COLOR turns colors off (https://no-color.org).
     private bool HasColours(bool terminal) => terminal
         && string.IsNullOrEmpty(Environment("NO_COLOR")) && Environment("TERM") is not (null or "" or "dumb");
 

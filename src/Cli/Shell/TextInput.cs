@@ -43,12 +43,15 @@ internal sealed class TextInput(Stream stream) : TextReader
         }
     }
 
-    /// <summary>UTF-16 has a byte order mark, as Windows writes it, or begins with a character of ASCII.</summary>
+    /// <summary>
+    /// Returns the input as UTF-8. UTF-16 is converted, and is recognized by its byte order mark or by the zero byte of
+    /// a leading ASCII character.
+    /// </summary>
     private async Task<Stream> AsUtf8Async()
     {
         var reader = PipeReader.Create(stream);
         var read = await reader.ReadAsync();
-        // A user who has only pressed Enter is waiting for the answer.
+        // Detection needs two bytes, but do not wait for the second if the user has only pressed Enter.
         if (read is { IsCompleted: false, Buffer: { Length: 1, FirstSpan: [not (byte)'\n'] } })
         {
             reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);

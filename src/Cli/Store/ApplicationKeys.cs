@@ -3,10 +3,12 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>Which applications exist.</summary>
+/// <summary>Lists the applications of a cluster, which are its named, separate sets of keys.</summary>
 internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
 {
-    /// <summary>The applications that have keys. A cluster with nodes that do not know any has none.</summary>
+    /// <summary>
+    /// Returns the names of the applications that have keys; none if the nodes are too old to support applications.
+    /// </summary>
     /// <param name="withHistories">Also those that have only the histories of deleted keys.</param>
     public async Task<IReadOnlyList<string>> NamesAsync(CancellationToken cancellation, bool withHistories = false)
     {

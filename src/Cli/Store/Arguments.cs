@@ -56,7 +56,10 @@ internal static class KeyArgument
         : throw CliException.Usage(
             error == KeyError.Reserved ? $"'{text}' cannot be a key: '_/' is reserved." : error.Message());
 
-    /// <summary>For a read or a delete, which may name a legacy key.</summary>
+    /// <summary>
+    /// Parses the key of a read or a delete. It also accepts keys that older releases allowed, but that can no longer
+    /// be created.
+    /// </summary>
     /// <exception cref="CliException">The text is not a key.</exception>
     public static Key Existing(string text) => Key.TryCreateExisting(text, out var key, out _) ? key : Parse(text);
 }

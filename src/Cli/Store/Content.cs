@@ -36,7 +36,7 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
 
     public bool IsJson => ValueJson.IsJson(Type);
 
-    /// <summary>What messages call it.</summary>
+    /// <summary>The word for this content in error messages.</summary>
     public string Noun { get; init; } = "value";
 
     private bool IsFile { get; init; }
@@ -53,7 +53,8 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
 
     /// <summary>
-    /// This content under another media type, which must be valid. A file of JSON is made standard JSON.
+    /// Returns this content with another media type. JSON from a file is converted to UTF-8 without comments or
+    /// trailing commas.
     /// </summary>
     /// <exception cref="CliException">
     /// The type is not a media type, or it is JSON and the bytes are not.

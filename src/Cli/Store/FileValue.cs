@@ -3,12 +3,17 @@ namespace OrleansKv.Cli.Store;
 /// <summary>Files named in a command; their errors are reported as wrong usage.</summary>
 internal static class FileValue
 {
-    /// <summary>Blanks around JSON are not stored, so only the node rejects what is just above the limit.</summary>
+    /// <summary>
+    /// The most bytes read for a value. It is slightly above the value limit, because white space around JSON is not
+    /// stored; the node makes the exact check.
+    /// </summary>
     private const int Longest = Limits.ValueBytes + (4 * 1024);
 
     private const string Escape = " To store text that begins with @, write @@.";
 
-    /// <param name="longest">For a file that is not a value, and is named without an @.</param>
+    /// <param name="longest">
+    /// The size limit for a file that is not a value, such as a transaction; null for an @file value.
+    /// </param>
     public static byte[] Read(string path, int? longest = null) => Guard(path, longest is null ? Escape : "", () =>
     {
         using var file = File.OpenRead(Full(path));
@@ -16,8 +21,7 @@ internal static class FileValue
     });
 
     /// <exception cref="CliException">
-    /// There is more than any value may have. If it were sent, the node would close the connection, and the outcome
-    /// would be unknown.
+    /// The input is too long. If it were sent, the node would close the connection, and the outcome would be unknown.
     /// </exception>
     public static byte[] Read(Stream stream, int? longest = null)
     {

@@ -19,7 +19,9 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
         else context.Out.WriteLine(NameOf(entry));
     }, cancellation);
 
-    /// <summary>Only the largest entries are kept in memory.</summary>
+    /// <summary>
+    /// 'du': prints the largest folders and keys, and the total. Only the largest entries are kept in memory.
+    /// </summary>
     public async Task MeasureAsync(StoreCommand.Measure command, CancellationToken cancellation)
     {
         var (largest, entries) = (new PriorityQueue<FolderEntry, (long?, long)>(), 0L);
@@ -60,7 +62,10 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
             Print.Warning(context.Terminal, advice, context.Json);
     }
 
-    /// <summary>Unlike a range, it includes the heads of sequences, and the histories.</summary>
+    /// <summary>
+    /// Deletes all keys of an application. Unlike a range delete, this includes sequence counters (heads) and
+    /// histories.
+    /// </summary>
     public async Task ClearApplicationAsync(CancellationToken cancellation)
     {
         var pages = context.Client.PagesAsync(servers, new("", null, Limits.PageKeys), values: false, cancellation);

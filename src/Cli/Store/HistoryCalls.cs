@@ -6,15 +6,21 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>The requests about histories and their policies. Each throws a <see cref="CliException"/>.</summary>
+/// <summary>
+/// Sends the requests for key histories and their policies. Failures throw a <see cref="CliException"/>.
+/// </summary>
 internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
 {
     private const string Policies = "/_/history/policies";
 
-    /// <summary>A change of the policies waits for about six seconds while a node is down.</summary>
+    /// <summary>
+    /// The timeout for one attempt to change a policy, which takes about six seconds while a node is down.
+    /// </summary>
     private static readonly TimeSpan PolicyTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>A policy that keeps more than before waits until the node has read all its keys.</summary>
+    /// <summary>
+    /// The timeout for a policy that keeps more than before, for which the node must first read all the keys it covers.
+    /// </summary>
     private static readonly TimeSpan WideningTimeout = TimeSpan.FromMinutes(10);
 
     public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
@@ -63,7 +69,10 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         }
     }
 
-    /// <returns>Null if the node is too old to have any. To a token that is not an admin's, it answers 403.</returns>
+    /// <returns>
+    /// The policies; null if the node is too old to support them. Such a node answers 404, or 403 unless the token is
+    /// an admin's.
+    /// </returns>
     public async Task<IReadOnlyList<HistoryPolicy>?> PoliciesAsync(CancellationToken cancellation)
     {
         var reply = await client.SendAsync(servers, new(HttpMethod.Get, Policies), cancellation);
@@ -72,7 +81,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         return [.. answer.RootElement.GetProperty("policies").EnumerateArray().Select(HistoryJson.ReadPolicy)];
     }
 
-    /// <param name="policy">Without an application, it is for that of the client.</param>
+    /// <param name="policy">The policy. If it names no application, the client's is used.</param>
     public Task SetPolicyAsync(HistoryPolicy policy, CancellationToken cancellation)
     {
         var prefix = PrefixPattern.Of(policy.Prefix); // the node drops one star
@@ -85,7 +94,9 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     public Task EndPolicyAsync(string prefix, CancellationToken cancellation) =>
         ChangePolicyAsync(Change(HttpMethod.Delete, $"{Policies}?prefix={Uri.EscapeDataString(prefix)}"), cancellation);
 
-    /// <summary>These changes can be retried without an idempotency key: a second one finds nothing to do.</summary>
+    /// <summary>
+    /// Creates a request that may be retried without an idempotency key, because a repetition finds nothing to do.
+    /// </summary>
     private static KvRequest Change(HttpMethod method, string target) =>
         new(method, target) { RepeatedAs = Repetition.AtRevision };
 
@@ -102,7 +113,10 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         }
     }
 
-    /// <summary>Sends the change again, and waits for long, but only for a node that has just answered.</summary>
+    /// <summary>
+    /// Retries a policy change with a long timeout, at a node that has just proved responsive. Returns whether it
+    /// succeeded.
+    /// </summary>
     private async Task<bool> TryFinishAsync(KvRequest request, CancellationToken cancellation)
     {
         try

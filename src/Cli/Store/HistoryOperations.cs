@@ -79,7 +79,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     {
         if (!purge.IsPrefix) _ = KeyArgument.Existing(purge.Text);
         var report = await _calls.PurgeAsync(purge, cancellation);
-        // A misspelled name must not look like a secret that is gone.
+        // Fail if the key is unknown, so that a typo does not make the user believe that a secret was purged.
         if (report.Keys == 0 && !purge.IsPrefix) await ReadAsync(purge.Text, cancellation);
         if (context.Json) Print.Json(context.Out, report.WriteMembers);
         else if (purge.IsPrefix) context.Out.WriteLine($"purged the history of {Print.Count(report.Keys, "key")}");
@@ -136,7 +136,10 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         $"revision {revision.Revision}  {TimeOf(revision)}  {revision.Value?.ContentType ?? revision.Kind.Name()}"
         + (revision.ExpiresAt is { } at ? $"  expires {TimeArguments.Text(at)}" : ""));
 
-    /// <summary>JSON gets a line for each member, and binary data a line for each 32 bytes.</summary>
+    /// <summary>
+    /// Splits a value into lines for a diff. JSON gets a line for each member, and binary data a line for each 32
+    /// bytes.
+    /// </summary>
     private static string[] LinesOf(Value? value, bool asStored = false)
     {
         if (value is null) return [];
@@ -176,7 +179,9 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         return $"{row}{revision.Kind.Name(),-6}  {text}";
     }
 
-    /// <returns>Null if the policy keeps all that its keys keep now.</returns>
+    /// <returns>
+    /// A warning if the new policy would delete revisions that the current one keeps; otherwise null.
+    /// </returns>
     private async Task<string?> LossAsync(HistoryPolicy policy, CancellationToken cancellation)
     {
         var policies = PolicyTable.Of(await _calls.PoliciesAsync(cancellation) ?? []);

@@ -19,7 +19,7 @@ internal static class HistoryTimes
             if (revision.Time is not { } time) break;
             if (IsAhead(time, now))
                 return $"Revision {revision.Revision} has a time in the future, {TimeArguments.Text(time)}.";
-            // Of two possible times in the wrong order, either may be the wrong one.
+            // If two plausible times are out of order, either may be the wrong one.
             var earlier = history.Revisions.Skip(index + 1)
                 .FirstOrDefault(old => old.Time > time && !IsAhead(old.Time, now));
             if (earlier is not null)

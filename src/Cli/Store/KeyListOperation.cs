@@ -3,7 +3,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>Commands on a range: its keys up to a limit or one screen at a time, their number, the first.</summary>
+/// <summary>The commands that list the keys of a range, count them, or take the first one.</summary>
 internal sealed class KeyListOperation(CommandContext context, bool pages)
 {
     private const string More = "-- more: space or Enter; q quits --";
@@ -36,7 +36,10 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         else context.Out.WriteLine(count);
     }
 
-    /// <summary>In two steps: the entry is known before it is deleted, and the delete can be retried.</summary>
+    /// <summary>
+    /// Deletes the first key of a range and prints it. It reads first and then deletes at that revision, so the value
+    /// is known even if the response is lost, and the delete can be retried.
+    /// </summary>
     public async Task TakeAsync(StoreCommand.Take command, ServerChoice servers, CancellationToken cancellation)
     {
         var query = ListQuery.Of(command.Range, 1) with { Mode = ListMode.Next };
@@ -55,7 +58,10 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         throw new CliException(ExitCode.NotFound, "There is no key to take.");
     }
 
-    /// <summary>Until a prefix is a sequence, it covers those with longer names: mail-2 covers mail-2-eu.</summary>
+    /// <summary>
+    /// Warns if the taken key may belong to another queue. Until a prefix is a sequence, it also matches longer names:
+    /// mail-2 matches mail-2-eu.
+    /// </summary>
     private void WarnOfLongerName(string prefix, string key)
     {
         var name = SequenceKeys.PrefixOfEntry(key) ?? key;

@@ -1,7 +1,9 @@
 namespace OrleansKv.Cli.Store;
 
 /// <summary>The difference between two texts, line by line, by the algorithm of E. Myers (1986).</summary>
-/// <remarks>The console has the same bounded form, so both show the same; a .NET library would serve only kv.</remarks>
+/// <remarks>
+/// The web console uses the same bounded algorithm, so both show the same diff. A .NET library would serve only kv.
+/// </remarks>
 internal static class LineDiff
 {
     /// <summary>Unchanged lines that are shown before and after a change.</summary>

@@ -9,7 +9,9 @@ namespace OrleansKv.Cli.Store;
 /// </summary>
 internal sealed class RevertOperation(CommandContext context, ServerChoice servers, StoreCommand.Revert command)
 {
-    /// <summary>Keys that are reverted together; with the longest history, this bounds memory.</summary>
+    /// <summary>
+    /// The number of keys that are reverted concurrently, which bounds the memory for their histories.
+    /// </summary>
     private const int Together = 32;
 
     private const string Locks = Client.LockKeys.Prefix;
@@ -101,16 +103,22 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
             throw new CliException(ExitCode.ConditionFailed, $"{Print.Count(left, "key")} could not be reverted.");
     }
 
-    /// <summary>A sequence whose head went back would issue its positions again.</summary>
+    /// <summary>
+    /// Whether a prefix revert covers this key. Sequence counters (heads) are skipped unless the prefix names them,
+    /// because a reverted counter would issue its positions again.
+    /// </summary>
     private bool IsIncluded(ListedHistory listed) =>
         SequenceKeys.PrefixOfHead(listed.Key.Text) is null || SequenceKeys.PrefixOfHead(command.Text) is not null;
 
-    /// <summary>A wide prefix must neither take a lock from its holder nor give it back to an earlier one.</summary>
+    /// <summary>
+    /// Whether the key records a lock's holder, and the command does not explicitly target locks. A broad revert must
+    /// neither take a lock from its holder nor return it to an earlier one.
+    /// </summary>
     private bool IsForeignLock(Key key) => key.Text.StartsWith(Locks, StringComparison.Ordinal)
         && key.Text.EndsWith("/holder", StringComparison.Ordinal)
         && !command.Text.StartsWith(Locks, StringComparison.Ordinal);
 
-    /// <summary>Shows the keys that were reverted even if the request of another one fails.</summary>
+    /// <summary>Reverts keys concurrently, and prints those that completed even if another one fails.</summary>
     private async Task RevertAllAsync(ListedHistory[] keys, CancellationToken cancellation)
     {
         Task<Outcome>[] reverts = [.. keys.Select(listed => RevertListedAsync(listed, cancellation))];
@@ -129,7 +137,10 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
         }
     }
 
-    /// <summary>A listed history has no values, but suffices for the many keys that need no write.</summary>
+    /// <summary>
+    /// Reverts one key of a listing. The listed history lacks values, so the full history is read, but only if the key
+    /// may need a write.
+    /// </summary>
     private async Task<Outcome> RevertListedAsync(ListedHistory listed, CancellationToken cancellation)
     {
         var (key, history) = listed;
@@ -169,7 +180,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
             : await WriteAsync(outcome, current, old, cancellation);
     }
 
-    /// <param name="old">Null: the key did not exist.</param>
+    /// <param name="old">The revision to go back to; null if the key did not exist then.</param>
     private Outcome Compare(Key key, KeyRevision current, KeyRevision? old)
     {
         var (fate, why) = Reverts.Compare(key, current, old, Now);

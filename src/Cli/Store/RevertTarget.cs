@@ -41,7 +41,7 @@ internal abstract record RevertTarget
 
 /// <summary>What the policies guarantee for the changes of a key, or of a whole prefix, since some time.</summary>
 /// <param name="Unrecorded">Why changes since then may not have been recorded; null if all were.</param>
-/// <param name="Traceless">Why a deletion since then may have left no history; null if it has.</param>
+/// <param name="Traceless">Why a deletion since then may have left no history; null if every deletion left one.</param>
 internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)
 {
     public static bool Covers(HistoryPolicy policy, string keys) =>

@@ -158,7 +158,10 @@ internal sealed class SingleKeyOperations(CommandContext context)
     private static void PrintText(Terminal terminal, string text) =>
         terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
 
-    /// <param name="advice">How to get at a binary value. One that was deleted cannot be read again.</param>
+    /// <param name="advice">
+    /// Tells the user how to get the bytes of a binary value. The default also works for a deleted value, which cannot
+    /// be read again.
+    /// </param>
     public static void PrintValue(
         Terminal terminal, ReadOnlyMemory<byte> bytes, string? type, string advice = "'base64 -d' decodes them")
     {

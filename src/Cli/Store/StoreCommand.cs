@@ -21,7 +21,7 @@ internal abstract record StoreCommand
     /// <param name="File">Where to write the bytes instead of the screen.</param>
     public sealed record Get(string Key, bool Raw, string? File = null) : StoreCommand
     {
-        /// <summary>Null: the current one.</summary>
+        /// <summary>The revision to read; null for the current one.</summary>
         public long? Revision { get; init; }
     }
 
@@ -46,7 +46,7 @@ internal abstract record StoreCommand
 
     public sealed record Folder(FolderQuery Query) : StoreCommand;
 
-    /// <param name="Limit">The largest entries to show.</param>
+    /// <param name="Limit">How many of the largest entries to show.</param>
     public sealed record Measure(FolderQuery Query, int Limit = Measure.Usual) : StoreCommand
     {
         public const int Usual = 20;
@@ -75,11 +75,11 @@ internal abstract record StoreCommand
 
     public sealed record History(string Key) : StoreCommand;
 
-    /// <param name="From">Null: the revision before the newest.</param>
-    /// <param name="To">Null: the newest.</param>
+    /// <param name="From">The earlier revision; null for the one before the newest.</param>
+    /// <param name="To">The later revision; null for the newest.</param>
     public sealed record Diff(string Key, long? From, long? To) : StoreCommand;
 
-    /// <summary>Without a revision or a time, it undoes the last change.</summary>
+    /// <summary>Returns keys to an earlier revision or time. Without either, it undoes the last change.</summary>
     /// <param name="Text">A key, or a prefix, which needs a time.</param>
     public sealed record Revert(
         string Text, long? To = null, PastTime? Before = null, bool IsPrefix = false, bool IsDryRun = false)
@@ -100,7 +100,9 @@ internal abstract record StoreCommand
 }
 
 /// <summary>A condition with an argument, as an option of a command and as a word at the prompt.</summary>
-/// <param name="Argument">Its name; a "value" is read as the value of a set is.</param>
+/// <param name="Argument">
+/// The argument's name in the help. One named "value" is read like the value of 'kv set', so it may be an @file.
+/// </param>
 internal sealed record ConditionOption(
     string Flag, string Word, string Argument, string Help, Func<Content, Condition> Parse)
 {

@@ -14,7 +14,10 @@ internal static class TimeArguments
         $"'{Print.Visible(text)}' is not an age: use a whole number with the unit s, m, h or d, such as 30d, above 0 "
         + "and at most 100 years.");
 
-    /// <summary>A time needs its zone: a wrong guess would undo hours of changes too many or too few.</summary>
+    /// <summary>
+    /// Parses a timestamp, or an age such as 15m. A timestamp needs its zone, since a wrong guess would shift a revert
+    /// by hours.
+    /// </summary>
     /// <exception cref="CliException">The text is neither a time with a zone nor an age.</exception>
     public static PastTime ParseTime(string text)
     {

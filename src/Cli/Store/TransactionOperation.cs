@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Store;
 /// <summary>TXN: sends the JSON of a transaction as the user wrote it, and lets the node check it.</summary>
 internal sealed class TransactionOperation(CommandContext context)
 {
-    /// <summary>What a node accepts by default.</summary>
+    /// <summary>The size limit of a transaction's JSON in bytes, which matches a node's default.</summary>
     public const int Longest = 8 * 1024 * 1024;
 
     public const string Example =
@@ -38,7 +38,10 @@ internal sealed class TransactionOperation(CommandContext context)
         throw new CliException(ExitCode.ConditionFailed, $"A comparison failed: {instead}.{which}");
     }
 
-    /// <summary>The answer does not name the comparison, so each is tried alone, without a write.</summary>
+    /// <summary>
+    /// Explains which comparison failed. The response does not say, so each is checked again in a read-only
+    /// transaction.
+    /// </summary>
     /// <returns>Empty if all hold by now, or no node answers in time.</returns>
     private async Task<string> ExplainAsync(
         IEnumerable<JsonElement> comparisons, ServerChoice servers, CancellationToken cancellation)
@@ -89,7 +92,10 @@ internal sealed class TransactionOperation(CommandContext context)
         }
     }
 
-    /// <summary>What is not in the form of a transaction has no items; the node says what is wrong with it.</summary>
+    /// <summary>
+    /// Returns the objects in a transaction's "if", "then" or "else" list. Malformed parts are skipped, and left to the
+    /// node to report.
+    /// </summary>
     private static IEnumerable<JsonElement> Items(JsonElement lists, string name) =>
         lists.ValueKind == JsonValueKind.Object && lists.TryGetProperty(name, out var list)
         && list.ValueKind == JsonValueKind.Array

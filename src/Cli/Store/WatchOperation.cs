@@ -14,7 +14,9 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
     /// <summary>How long to wait for the first server; once accepted, a watch is resumed without a limit.</summary>
     private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Two heartbeats, which come every 10 s: a node that is silent for longer is considered hung.</summary>
+    /// <summary>
+    /// The timeouts of a watch. A node that misses two heartbeats, which come every 10 s, is considered hung.
+    /// </summary>
     private static readonly WatchTiming Timing =
         new(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(25), new RetryPolicy());
 
@@ -118,7 +120,7 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         else if (e.Kind == "ready") Note("watching; Ctrl-C ends it");
     }
 
-    /// <summary>About the watch itself; on standard error, because it is not an event.</summary>
+    /// <summary>Prints a note about the state of the watch, on standard error because it is not an event.</summary>
     public void Note(string text)
     {
         if (json) return;
