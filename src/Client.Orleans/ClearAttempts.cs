@@ -3,8 +3,9 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The attempts of one clear. All of them name the epoch to clear, which the first one reads. So neither this client
-/// nor Orleans, which may send a call again when its connection breaks, deletes what was written after the clear.
+/// Makes the attempts of one clear idempotent. The first reads the current clear epoch, and every attempt clears only
+/// that epoch. So a retry, whether by this client or by Orleans after a broken connection, never deletes keys written
+/// after the clear.
 /// </summary>
 internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
 {
@@ -34,7 +35,9 @@ internal sealed class ClearAttempts(GrainAttempts store, TimeProvider time)
             : new Attempt<WriteResult>.Busy("no time was left", null);
     }
 
-    /// <summary>At a node of an older version, whose clear must not be retried: an unknown outcome is final.</summary>
+    /// <summary>
+    /// Clears without an epoch, for an older node. A retry would be unsafe, so an unknown outcome is final.
+    /// </summary>
     private async Task<Attempt<WriteResult>> OnceAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
         var end = await store.ClearAsync(maxWait, cancellation).ConfigureAwait(false);

@@ -13,14 +13,16 @@ internal sealed class ClientSection(IConfiguration section)
 
     private readonly IConfigurationSection _gateways = section.GetSection(Gateways);
 
-    /// <summary>Whether the section named gateways at the registration, which decides what is registered.</summary>
+    /// <summary>
+    /// Whether the section listed gateways when AddOrleansKv was called, which decides the services it adds.
+    /// </summary>
     public bool HasGateways { get; } = section.GetSection(Gateways).Exists();
 
     /// <exception cref="InvalidOperationException">The gateways are not a list of addresses.</exception>
     public GatewayAddresses ReadGateways()
     {
         var advice = $"Set '{_gateways.Path}' to a list of host:port, such as [\"127.0.0.1:3300\"].";
-        // A single text would otherwise lose silently against a list from another source.
+        // Reject a single string, which a list from another configuration source would silently override.
         if (!string.IsNullOrEmpty(_gateways.Value)) throw new InvalidOperationException(advice);
         try
         {

@@ -9,8 +9,8 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Keeps a starting client waiting for its cluster. A mistake that can be proved fails the start. Others look like a
-/// cluster that is down, so a warning says what to check.
+/// Keeps a starting client waiting for its cluster. A definite configuration error fails the start. Other errors look
+/// like a cluster that is down, so a warning says what to check.
 /// </summary>
 internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<ConnectionWait> log)
     : IClientConnectionRetryFilter, ILifecycleParticipant<IClusterClientLifecycle>, IDisposable
@@ -31,7 +31,10 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
 
     private GatewayAddresses? Gateways => services.GetService<IGatewayListProvider>() as GatewayAddresses;
 
-    /// <summary>The warning needs a timer: a silo port accepts the connection, so no attempt ever fails.</summary>
+    /// <summary>
+    /// Arranges a periodic warning until the client has connected. It needs a timer, because a silo port that was
+    /// mistaken for a gateway accepts the connection, so no attempt ever fails.
+    /// </summary>
     public void Participate(IClusterClientLifecycle lifecycle)
     {
         if (Gateways is not { } gateways) return;
@@ -67,7 +70,9 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
 
     public void Dispose() => _warnings?.Dispose();
 
-    /// <summary>The standard SQL states of a wrong login, an unknown database and a missing permission.</summary>
+    /// <summary>
+    /// Whether the membership database reported a wrong login, an unknown database or a missing permission.
+    /// </summary>
     private static bool IsRefusedByDatabase(Exception e) =>
         e is DbException { SqlState: ['2', '8', ..] or "3D000" or "42501" };
 

@@ -6,13 +6,16 @@ using Orleans.Messaging;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The gateways of nodes whose membership is in the store itself, where a client cannot read it.
+/// Gives Orleans its gateway list, from configured addresses and the cluster status. It is needed when the membership
+/// table is in the store itself, where a client cannot read it.
 /// </summary>
 internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> addresses) : IGatewayListProvider
 {
     private const int HighestPort = 65_535;
 
-    /// <summary>The first packet of a connection may be lost, and is sent again after a second.</summary>
+    /// <summary>
+    /// The timeout of a gateway probe. It allows for a lost first packet, which TCP sends again after a second.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private volatile Learned? _learned;
@@ -22,18 +25,22 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <summary>Names are resolved and the voters are learned this often, and whenever no gateway is left.</summary>
     public static TimeSpan RefreshPeriod => NodeDirectory.Period;
 
-    /// <summary>After this time, the next refresh lets Orleans use a gateway again that has refused it.</summary>
+    /// <summary>
+    /// How long Orleans avoids a gateway that refused a connection. The next refresh after that restores it.
+    /// </summary>
     public TimeSpan MaxStaleness => RefreshPeriod / 2;
 
     public bool IsUpdatable => true;
 
-    /// <summary>Asks a node for its status, and learns from it. Null while the Orleans client does not run.</summary>
+    /// <summary>
+    /// Fetches the cluster status to update the gateways. Null while the Orleans client is not running.
+    /// </summary>
     public Func<Task>? Update { get; set; }
 
     /// <summary>Called when the Orleans client begins to connect.</summary>
     public Action? Connecting { get; set; }
 
-    /// <summary>Gets every address that Orleans may use.</summary>
+    /// <summary>The failure detector, which is given every gateway address that Orleans may use.</summary>
     public GatewayWatch? Watch { get; set; }
 
     public IReadOnlyList<(string Host, int Port)> Given => addresses;
@@ -54,8 +61,8 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     public override string ToString() => string.Join(", ", addresses.Select(given => $"{given.Host}:{given.Port}"));
 
     /// <summary>
-    /// Orleans cannot tell one store from another. So the addresses in a status are used only if one of them was given:
-    /// behind an address translation they could lead to another store.
+    /// Learns the gateway addresses from a cluster status, provided that one of them matches a configured address.
+    /// Behind NAT they could lead to another store, and Orleans cannot tell stores apart.
     /// </summary>
     public async Task LearnAsync(ClusterStatus status)
     {
@@ -68,8 +75,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     }
 
     /// <returns>
-    /// The voters. If none of them answers, all addresses: new nodes are listed before they have a vote. A gateway that
-    /// is down stays in the list, because it may be the only one that is up before the next refresh.
+    /// The gateways of the voters. If none of them answers, all known addresses, including those of new nodes that have
+    /// no vote yet. A gateway that is down stays in the list, because it may be the only one that is up before the next
+    /// refresh.
     /// </returns>
     /// <exception cref="SocketException">No name can be resolved.</exception>
     public async Task<IList<Uri>> GetGateways()

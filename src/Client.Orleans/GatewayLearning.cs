@@ -4,7 +4,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>Lets the list of gateways ask for the status of the store, while the Orleans client runs.</summary>
+/// <summary>Gives the gateway list a way to fetch the cluster status while the Orleans client runs.</summary>
 internal sealed class GatewayLearning(IServiceProvider services) : ILifecycleParticipant<IClusterClientLifecycle>
 {
 #pragma warning disable RS0030 // real connections, as those of Orleans

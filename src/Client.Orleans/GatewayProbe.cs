@@ -7,8 +7,8 @@ namespace OrleansKv.Client;
 internal static class GatewayProbe
 {
     /// <summary>
-    /// The system accepts connections for a process that hangs. So the probe ends its side of the connection, and waits
-    /// until the gateway closes the other side.
+    /// Probes a gateway by connecting, closing the sending side, and waiting for the gateway to close its side.
+    /// Connecting alone proves nothing, because the operating system accepts connections for a process that hangs.
     /// </summary>
     /// <param name="limit">When it is canceled, the gateway counts as silent.</param>
     public static async Task<ProbeResult> RunAsync(EndPoint gateway, CancellationToken limit)
@@ -42,7 +42,7 @@ internal static class GatewayProbe
         return await RunAsync(gateway, limit.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Returns with the first answer, without waiting for silent gateways.</summary>
+    /// <summary>Returns true as soon as any probe is answered, without waiting for silent gateways.</summary>
     public static async Task<bool> AnyAnswersAsync(Task<ProbeResult>[] probes)
     {
         await foreach (var probe in Task.WhenEach(probes).ConfigureAwait(false))
@@ -56,7 +56,9 @@ internal enum ProbeResult
 {
     Answers,
 
-    /// <summary>Nothing listens, which a caller learns immediately.</summary>
+    /// <summary>
+    /// The connection was refused because nothing listens, so calls fail immediately instead of hanging.
+    /// </summary>
     Refuses,
 
     /// <summary>The process hangs, or its machine is gone.</summary>

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Connections;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Notices that a gateway is lost. Orleans lets the calls that it has sent there wait for the response timeout, and
-/// keeps sending calls to a gateway that hangs.
+/// Detects lost and hung gateways. By itself, Orleans lets calls to such a gateway wait for the response timeout, and
+/// keeps sending calls to one that hangs.
 /// </summary>
 /// <remarks>
 /// While a call is slow, the gateways are probed. One that stays silent although another answers has its connection
@@ -15,7 +15,9 @@ namespace OrleansKv.Client;
 /// </remarks>
 internal sealed class GatewayWatch : IDisposable
 {
-    /// <summary>Beyond so many, a gateway that is gone is forgotten: in containers, gateways keep moving.</summary>
+    /// <summary>
+    /// The number of known gateways above which dead ones are forgotten. Containers keep changing addresses.
+    /// </summary>
     private const int KeptGateways = 16;
 
 #pragma warning disable RS0030 // real connections, as those of Orleans
@@ -28,18 +30,24 @@ internal sealed class GatewayWatch : IDisposable
     /// <summary>How much later than the first gateway another one may answer its probe.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(700);
 
-    /// <summary>Orleans does not say which gateway has a call. Those at the other gateways end in this time.</summary>
+    /// <summary>
+    /// How long pending calls may still finish after a connection closes, before all are canceled. Orleans does not say
+    /// which gateway has a call, so those at healthy gateways need time to complete.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan MaxProbe = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRefusal = TimeSpan.FromMinutes(1);
 
-    /// <summary>The connections of all clients in this process, until their end cannot fail a new call.</summary>
+    /// <summary>
+    /// The gateway connections of all clients in this process. A closed connection is removed once it can no longer
+    /// make a new call fail.
+    /// </summary>
     private static readonly ConcurrentDictionary<ConnectionContext, EndPoint> InUse = new();
 
     /// <summary>
-    /// For each known gateway, what ends its connection or the attempt to open one; it is canceled
-    /// while the gateway is silent.
+    /// A token source for each known gateway. It is canceled while the gateway is silent, which aborts its connection
+    /// and any attempt to open one.
     /// </summary>
     private readonly ConcurrentDictionary<EndPoint, CancellationTokenSource> _known = new();
 
@@ -57,7 +65,9 @@ internal sealed class GatewayWatch : IDisposable
     /// <summary>How many connections have closed; null if Orleans opens them without this watch.</summary>
     public int? Closed => _seesConnections ? Volatile.Read(ref _closed) : null;
 
-    /// <summary>Lets the test cluster wait until every client in its process has left a gateway.</summary>
+    /// <summary>
+    /// Whether any client in this process still uses a gateway. The test cluster waits until none does.
+    /// </summary>
     public static bool IsInUse(EndPoint gateway) => InUse.Values.Contains(gateway);
 
     /// <summary>Adds gateways that Orleans has not tried yet. They may be the only ones that answer a probe.</summary>
@@ -66,12 +76,12 @@ internal sealed class GatewayWatch : IDisposable
         foreach (var gateway in gateways) _known.GetOrAdd(gateway, _ => new());
     }
 
-    /// <summary>Has the gateways probed while a call takes longer than usual. Dispose it when the call ends.</summary>
-    /// <param name="expected">How long the node may hold the call on purpose.</param>
+    /// <summary>Starts a timer that probes the gateways while a call is slow. Dispose it when the call ends.</summary>
+    /// <param name="expected">How long the node may deliberately delay its answer, as in a long poll.</param>
     public ITimer WatchCall(TimeSpan expected) =>
         Time.CreateTimer(static watch => _ = ((GatewayWatch)watch!).ProbeAsync(), this, expected + Slow, Slow);
 
-    /// <summary>The factory that Orleans is to use in place of its own.</summary>
+    /// <summary>Wraps Orleans' connection factory, so that its connections can be observed and aborted.</summary>
     public IConnectionFactory Around(IConnectionFactory sockets) =>
         sockets as WatchedConnections ?? new WatchedConnections(this, sockets);
 

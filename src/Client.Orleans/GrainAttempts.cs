@@ -9,7 +9,10 @@ namespace OrleansKv.Client;
 /// <summary>Makes single calls of a store grain, and reports for each whether it may have taken effect.</summary>
 internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways, TimeProvider time)
 {
-    /// <summary>The time to leave a failed gateway. A change that has less does not risk one more of them.</summary>
+    /// <summary>
+    /// The time allowed for failing over from a gateway. A change with less time stays on the usual gateway, instead of
+    /// also depending on that of its key's owner.
+    /// </summary>
     private static readonly TimeSpan Failover = TimeSpan.FromSeconds(2);
 
     private static readonly AsyncLocal<bool> IsInAttempt = new();
@@ -17,7 +20,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     private readonly ConcurrentDictionary<int, IStoreGrain> _routes = new();
     private IStoreGrain? _store;
 
-    /// <summary>Whether the grain call that is being made is one of these, which must not be retried again.</summary>
+    /// <summary>
+    /// Whether this class is making the current grain call, so the call filter must not add its own retries.
+    /// </summary>
     public static bool IsAttempt => IsInAttempt.Value;
 
     private OwnerRoutes Owners => field ??= new(gateways.Route, StatusAtAsync, time);
@@ -30,10 +35,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     }
 
     /// <summary>
-    /// A host constructs its services before it starts its Orleans client, and the client knows no grains until it has
-    /// connected to the cluster.
+    /// Returns the store grain. The Orleans client knows no grain types until it has connected, and a host constructs
+    /// its services before that.
     /// </summary>
-    /// <returns>Null until then.</returns>
+    /// <returns>Null until the client has connected.</returns>
     public IStoreGrain? FindStore()
     {
         try
@@ -51,7 +56,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TryAsync<KeyRead, ReadResult>(
             (store, stop) => store.GetAsync(key, stop), Classify, maxWait, cancellation);
 
-    /// <returns>Null as the answer of a node that is too old for histories.</returns>
+    /// <returns>The result of the attempt. Its reply is null if the node is too old for histories.</returns>
     public Task<Attempt<HistoryRead?>> GetHistoryAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
     {
         return TryAsync<HistoryRead?, HistoryRead?>(
@@ -132,7 +137,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation);
 
-    /// <returns>The epoch that a clear names in all its attempts; null: the node is too old for such clears.</returns>
+    /// <returns>
+    /// The current clear epoch, which makes a clear safe to retry; null if the node is too old for that.
+    /// </returns>
     public Task<Attempt<long?>> FindEpochAsync(TimeSpan maxWait, CancellationToken cancellation)
     {
         return TryAsync<KeyWrite?, long?>(BeginAsync, begun => begun?.ToResult() switch
@@ -177,7 +184,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         StatusAsync(null, maxWait, cancellation);
 
-    /// <summary>A lost page is an unavailable one: the watch asks again with the same token.</summary>
+    /// <summary>
+    /// Polls for the next page of watch events. A failed call returns a page marked unavailable, so that the watch asks
+    /// again with the same token.
+    /// </summary>
     public async Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellation)
     {
         var end = await TryAsync<WatchPage, WatchPage>(
@@ -205,7 +215,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             ? status
             : null;
 
-    /// <param name="expected">How long the node may hold the call on purpose.</param>
+    /// <param name="expected">How long the node may deliberately delay its answer, as in a long poll.</param>
     /// <param name="via">The key of the store grain to call; null for the usual route.</param>
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
     private async Task<Attempt<TResult>> TryAsync<TReply, TResult>(
@@ -269,7 +279,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         var result => new Attempt<ReadResult>.Answered(result, true),
     };
 
-    /// <summary>A change with a deadline of its own is not tried until the client's, if a node refuses it.</summary>
+    /// <summary>
+    /// Classifies the result of a change. If the change has its own deadline, "not applied" is final, instead of being
+    /// retried until the client's deadline.
+    /// </summary>
     private static Attempt<WriteResult> Classify(KeyChange change, KeyWrite write) =>
         change.Deadline != 0 && write.Kind == WriteKind.NotApplied
             ? new Attempt<WriteResult>.Answered(write.ToResult(), false)

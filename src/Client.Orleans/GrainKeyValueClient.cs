@@ -9,7 +9,7 @@ namespace OrleansKv.Client;
 /// <summary>The client over Orleans, through the store grain of a connected node.</summary>
 internal sealed class GrainKeyValueClient : IChangeClient
 {
-    /// <summary>Keys in a page with values: with the longest values, a message of 32 MiB.</summary>
+    /// <summary>The most keys in a page that includes values. With the largest values, the message is 32 MiB.</summary>
     private const int KeysWithValues = 32;
 
     private readonly OrleansKvOptions _options;

@@ -11,19 +11,24 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Gives a program's calls of <see cref="IKeyGrain"/> and <see cref="IStoreGrain"/> the retries of
-/// <see cref="IKeyValueClient"/>. A call of a key's grain goes to the store grain of a gateway, whose node takes it to
-/// the key's owner and works around an owner that is gone. Orleans would wait for that owner.
+/// A call filter that retries direct calls to <see cref="IKeyGrain"/> and <see cref="IStoreGrain"/> as
+/// <see cref="IKeyValueClient"/> does. Calls to a key grain are routed through a gateway's store grain, whose node
+/// fails over if the key's owner is down. Orleans itself would wait for that owner.
 /// </summary>
 internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCallFilter
 {
     private readonly StoreManifest _manifest = services.GetRequiredService<StoreManifest>();
 
-    /// <summary>False if a program has borrowed UseGateways for a cluster of its own.</summary>
+    /// <summary>
+    /// Whether this Orleans client connects to the store. A program may use UseGateways for its own cluster.
+    /// </summary>
     private readonly bool _isOfStore =
         services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId == ClusterName.Default;
 
-    /// <summary>Built with the first call: the grain factory needs its filters before it exists.</summary>
+    /// <summary>
+    /// The retrying calls to the store. Built on first use, because they need the grain factory, which in turn needs
+    /// this filter.
+    /// </summary>
     private StoreCalls Store => field ??= Build(services);
 
     /// <summary>Adds the filter, and the watch of the gateways, to the services of an Orleans client.</summary>
@@ -67,7 +72,11 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
             services.GetRequiredService<ILogger<GrainKeyValueClient>>(), time);
     }
 
-    /// <returns>Null for a call with a null argument, which the store refuses by name.</returns>
+    /// <summary>Runs an intercepted grain call with retries, and sets its result.</summary>
+    /// <returns>
+    /// Null if the call should pass through unchanged, such as one with a null argument, for which the store's error
+    /// names the argument.
+    /// </returns>
     private Task? RetryAsync(IOutgoingGrainCallContext call)
     {
         var request = call.Request;

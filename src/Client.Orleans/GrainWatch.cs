@@ -5,8 +5,8 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One watch over any number of silos. The stream below works around lost silos; here the watch restarts with a
-/// snapshot if the missed changes can no longer be delivered.
+/// Runs a watch over Orleans. The underlying stream fails over between silos; this class restarts it with a snapshot if
+/// the missed changes can no longer be delivered.
 /// </summary>
 /// <remarks>
 /// It uses ordinary calls, which any silo can answer. A grain's IAsyncEnumerable would die with its silo.
@@ -44,12 +44,12 @@ internal sealed class GrainWatch(
         }
     }
 
-    /// <returns>Null if the watch cannot resume from its position.</returns>
+    /// <returns>The next event, or null if the watch cannot resume from its position.</returns>
     private async Task<StoreEvent?> NextAsync(IAsyncEnumerator<(KeyEvent? Event, string? Failure)> steps)
     {
         try
         {
-            // It ends only with an exception.
+            // The stream never ends except by throwing, so Current is valid after the loop.
             while (await steps.MoveNextAsync().ConfigureAwait(false) && steps.Current.Event is null)
                 if (_connection.Note(steps.Current.Failure) is { } change)
                     return change;

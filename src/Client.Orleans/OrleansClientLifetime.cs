@@ -14,7 +14,9 @@ internal sealed class OrleansClientLifetime(IHostedService[] parts) : IHostedLif
     private Task? _starting;
     private Task? _stopping;
 
-    /// <summary>False in a host that calls only StartAsync and StopAsync, such as the older WebHost.</summary>
+    /// <summary>
+    /// Whether the host calls StartingAsync and StoppedAsync. The older WebHost, for example, does not.
+    /// </summary>
     private bool _hasPhases;
 
     /// <summary>Adds the lifetime ahead of all hosted services.</summary>

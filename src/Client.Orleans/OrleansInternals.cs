@@ -11,7 +11,9 @@ namespace OrleansKv.Client;
 /// Warns if the program's version of Orleans lacks an internal detail that the client relies on. The check runs once
 /// the client has connected, because each hook has been called by then if it works.
 /// </summary>
-/// <param name="lacksMarker">Whether Orleans has added its client to the services without its marker.</param>
+/// <param name="lacksMarker">
+/// Whether Orleans registered its client without the expected OrleansBuilderMarker service.
+/// </param>
 internal sealed partial class OrleansInternals(IServiceProvider services, bool lacksMarker)
     : ILifecycleParticipant<IClusterClientLifecycle>
 {

@@ -59,7 +59,8 @@ public static class OrleansKvServices
             client.Configure<ClusterOptions>(o => o.ClusterId = o.ServiceId = ClusterName.Default);
             // A call that was lost unnoticed ends after this time; by default, after 30 s.
             client.Configure<ClientMessagingOptions>(o => o.ResponseTimeout = TimeSpan.FromSeconds(5));
-            // Until then, a client that finds the nodes in a database calls evicted ones; by default, for a minute.
+            // A client that finds the nodes in a database keeps calling evicted ones until the next refresh, which by
+            // default takes a minute.
             client.Configure<GatewayOptions>(o => o.GatewayListRefreshPeriod = TimeSpan.FromSeconds(10));
             // Without it, a host that starts while no node answers fails.
             client.Services.AddSingleton<ConnectionWait>()
@@ -71,12 +72,15 @@ public static class OrleansKvServices
         }
     }
 
-    /// <summary>As the other overload, with options from a configuration.</summary>
+    /// <summary>
+    /// Connects an Orleans client to the nodes and adds the store as <see cref="IKeyValueClient"/>, with options from a
+    /// configuration section.
+    /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="cluster">Says how to find the nodes, unless the section does; may also add TLS.</param>
     /// <param name="section">
-    /// May have a list "Gateways", and the names of <see cref="RetryPolicy"/> under "Retry"; any other name fails the
-    /// start.
+    /// A configuration section with an optional "Gateways" list, and the properties of <see cref="RetryPolicy"/> under
+    /// "Retry". Any other name makes the host fail at startup.
     /// </param>
     public static IServiceCollection AddOrleansKv(
         this IServiceCollection services, Action<IClientBuilder> cluster, IConfiguration section)
@@ -99,8 +103,8 @@ public static class OrleansKvServices
 
     /// <summary>
     /// Connects to nodes whose membership is in the store itself ("membership": "quorum"), by the addresses of their
-    /// gateways. Names are resolved again while the client runs. If an address is one that its node calls its own, the
-    /// client learns the gateways of the other nodes, and follows the cluster when they change.
+    /// gateways. Host names are resolved again while the client runs. If one of the addresses is the one that its node
+    /// advertises, the client also discovers the other gateways, and tracks them as nodes are added and removed.
     /// </summary>
     /// <param name="client">The Orleans client.</param>
     /// <param name="gateways">host:port of one or more gateways, as in the cluster file.</param>
@@ -145,8 +149,8 @@ public static class OrleansKvServices
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="section">
-    /// May have a list "Gateways", and the names of <see cref="RetryPolicy"/> under "Retry"; any other name fails the
-    /// start.
+    /// A configuration section with an optional "Gateways" list, and the properties of <see cref="RetryPolicy"/> under
+    /// "Retry". Any other name makes the host fail at startup.
     /// </param>
     public static IServiceCollection AddOrleansKv(this IServiceCollection services, IConfiguration section)
     {
@@ -177,7 +181,8 @@ public static class OrleansKvServices
         services.AddValidator<OrleansKvOptions, OrleansKvOptionsValidator>();
         services.Configure<ExceptionSerializationOptions>(
             o => o.SupportedNamespacePrefixes.Add(KeyValueException.Namespace));
-        // An Orleans client that is added later would take the keyed factory for its own, and register none.
+        // Register the keyed factory only after Orleans has registered its own. An Orleans client that is added later
+        // would mistake ours for its own, and register none.
         if (services.Any(service => service.ServiceType == typeof(IGrainFactory)))
             services.TryAddKeyedSingleton(ClusterName.Default, (s, _) => GrainsOf(s));
         services.TryAddSingleton<IKeyValueClient>(s => new GrainKeyValueClient(

@@ -14,10 +14,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class OrleansKvTls
 {
     /// <summary>
-    /// Encrypts the connections to the nodes. The certificate is the client's credential: it allows everything.
+    /// Encrypts the connections to the nodes. The certificate authenticates the client, and grants it full access.
     /// </summary>
     /// <param name="client">The Orleans client, as AddOrleansKv passes it.</param>
-    /// <param name="certificates">Read again for new connections when the files have changed.</param>
+    /// <param name="certificates">
+    /// The client's certificate and the cluster's CA. Changed files are reloaded for new connections.
+    /// </param>
     public static IClientBuilder UseOrleansKvTls(this IClientBuilder client, ClusterCertificates certificates)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -28,7 +30,7 @@ public static class OrleansKvTls
             SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
             ClientCertificateMode = RemoteCertificateMode.AllowCertificate, // it is set for each connection
-            // What the certificate names is checked, not the address.
+            // Check the node identity in the certificate, not the host name.
             RemoteCertificateValidation = (remote, sent, _) => handshakes.Accepts(remote, sent),
             OnAuthenticateAsClient = (_, handshake) =>
             {
@@ -49,18 +51,18 @@ public static class OrleansKvTls
 }
 
 /// <summary>
-/// Orleans only logs why a handshake failed, and connects again. A certificate that is refused is a mistake in the
-/// configuration, so it becomes the reason of the failed connection.
+/// Turns a rejected TLS certificate into an exception that explains the configuration error. By itself, Orleans only
+/// logs a failed handshake and connects again.
 /// </summary>
 internal sealed class Handshakes(ClusterCertificates certificates)
 {
     /// <summary>
-    /// A node that refuses the certificate of the client closes the connection, as it does when it stops. So the
-    /// client gives up only after this many in a row.
+    /// How many connections in a row must be closed after the handshake before the client assumes that its certificate
+    /// is rejected. One is not enough, because a stopping node closes connections too.
     /// </summary>
     private const int MaxClosed = 10;
 
-    /// <summary>What Orleans says of a node that has closed the connection before it named its cluster.</summary>
+    /// <summary>Orleans' error message when a node closes the connection before sending its cluster id.</summary>
     private const string ClosedEarly = "Connection terminated prematurely";
 
     private volatile string? _refused;
@@ -76,7 +78,9 @@ internal sealed class Handshakes(ClusterCertificates certificates)
         return isNode;
     }
 
-    /// <summary>Around TLS, which returns without an error when a handshake fails.</summary>
+    /// <summary>
+    /// Wraps the TLS middleware, which returns silently after a failed handshake, and throws the reason.
+    /// </summary>
     /// <exception cref="AuthenticationException">A certificate was refused.</exception>
     public ConnectionDelegate Explain(ConnectionDelegate next) => async connection =>
     {
@@ -99,7 +103,10 @@ internal sealed class Handshakes(ClusterCertificates certificates)
                 + $"--client' of the cluster has created, and their ca.crt.{FileProblem}");
     };
 
-    /// <summary>If the first bytes of the client arrive before the node closes, the connection is reset.</summary>
+    /// <summary>
+    /// Whether an exception means that the node closed the connection. That appears as a reset if the client's first
+    /// bytes arrived before the close.
+    /// </summary>
     private static bool IsClosed(Exception e) => e is IOException or InvalidOperationException { Message: ClosedEarly };
 
     private static bool HasHandshake(ConnectionContext connection) =>

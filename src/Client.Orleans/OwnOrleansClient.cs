@@ -10,8 +10,8 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The store's Orleans client in a container of its own, for a program that is a silo or a client of another cluster:
-/// Orleans allows one of them in a container.
+/// Hosts the store's Orleans client in a separate service container, for a program that is a silo or a client of
+/// another cluster. Orleans allows only one silo or client per container.
 /// </summary>
 internal sealed class OwnOrleansClient : IDisposable, IAsyncDisposable
 {
@@ -40,8 +40,8 @@ internal sealed class OwnOrleansClient : IDisposable, IAsyncDisposable
 }
 
 /// <summary>
-/// Fails the start of a program in which the store's client and the program's own Orleans have become one. Constructed
-/// as the first hosted service, before either shows a less helpful error.
+/// Fails startup if the store's client is mixed up with the program's own silo or its client of another cluster. It is
+/// constructed as the first hosted service, before either can throw a less helpful error.
 /// </summary>
 internal sealed class SharedOrleansCheck : IHostedService
 {
@@ -61,7 +61,10 @@ internal sealed class SharedOrleansCheck : IHostedService
     public static bool IsOfStore(IServiceCollection services) =>
         services.Any(service => service.ServiceType == typeof(SharedOrleansCheck));
 
-    /// <summary>For the store's Orleans client, which was just added to the program's services.</summary>
+    /// <summary>
+    /// Adds the check that the program registers no silo or client of another cluster after the store's Orleans client,
+    /// which was just added to its services.
+    /// </summary>
     public static void AddForOwnClient(IServiceCollection services)
     {
         if (IsOfStore(services)) return;
@@ -76,7 +79,7 @@ internal sealed class SharedOrleansCheck : IHostedService
             : Gateways(services)?.ImplementationInstance is not GatewayAddresses);
     }
 
-    /// <summary>For an Orleans client that the program has made itself.</summary>
+    /// <summary>Adds the check that an Orleans client registered by the program itself connects to the store.</summary>
     public static void AddForGivenClient(IServiceCollection services) => Add(services, Foreign, IsForeign);
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -94,7 +97,7 @@ internal sealed class SharedOrleansCheck : IHostedService
             && program.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId != ClusterName.Default);
     }
 
-    /// <summary>Orleans leaves it in the services when a silo or a client is added.</summary>
+    /// <summary>Whether a service is the marker that Orleans registers when a silo or client is added.</summary>
     public static bool IsMarker(ServiceDescriptor service) => service.ServiceType.Name == "OrleansBuilderMarker";
 
     /// <summary>The registration that tells the Orleans client its gateways; null if there is none.</summary>

@@ -5,25 +5,36 @@ namespace OrleansKv.Client;
 /// load over the nodes. A wrong guess only costs that hop: any node serves any key.
 /// </summary>
 /// <remarks>
-/// Orleans has no way to choose a gateway, but keeps the calls of a grain at one (see <see cref="StoreRoute"/>). So a
-/// survey asks the store grains of several keys for the names of their nodes.
+/// Orleans has no way to choose a gateway, but sends all calls to a grain through the same one (see
+/// <see cref="StoreRoute"/>). So a survey calls store grains with different grain keys, to learn which node each key
+/// leads to.
 /// </remarks>
 /// <param name="usual">The route of all other calls.</param>
 /// <param name="statusOf">Asks the store grain with this key; null if it does not answer.</param>
 internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus?>> statusOf, TimeProvider time)
 {
-    /// <summary>So many changes in an interval begin a survey. A client with fewer has little to gain.</summary>
+    /// <summary>
+    /// The number of changes per interval that starts a survey of routes. A quieter client gains little.
+    /// </summary>
     public const int Changes = 100;
 
-    /// <summary>Each is an activation at a node, and a client behind one address never finds the others.</summary>
+    /// <summary>
+    /// The most grain keys that surveys try. Each costs an activation at a node, and a client that reaches only one
+    /// address would otherwise keep trying new keys.
+    /// </summary>
     private const int Keys = 256;
 
-    /// <summary>The result of a survey is used for two of them, and none begins for one after a failure.</summary>
+    /// <summary>
+    /// The period over which changes are counted. Discovered routes are used for two periods, and no survey starts for
+    /// one period after a failure.
+    /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
 
-    /// <summary>The key that last led to each node. Only the running survey uses it, and the two numbers.</summary>
+    /// <summary>
+    /// The grain key that last led to each node. Only the running survey uses this and the next two fields.
+    /// </summary>
     private readonly Dictionary<string, int> _known = [];
     private int _lastNew;
     private int _incompleteSurveys;
@@ -33,10 +44,10 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
     private int _changes;
     private int _failures;
 
-    /// <summary>The running survey, or the last one.</summary>
+    /// <summary>The running or most recent task that finds out which grain key leads to which node.</summary>
     public Task Survey { get; private set; } = Task.CompletedTask;
 
-    /// <returns>The key of a store grain; null for the usual route.</returns>
+    /// <returns>The key of the store grain that leads to this key's owner, or null to use the usual route.</returns>
     public int? ForChange(string key)
     {
         var now = time.GetTimestamp();
@@ -53,7 +64,10 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
             : null;
     }
 
-    /// <summary>An attempt has failed: its retry takes the usual route, whose node works around an owner.</summary>
+    /// <summary>
+    /// Discards the routes after a failed attempt. The retry then takes the usual route, whose node fails over if the
+    /// owner is down.
+    /// </summary>
     public void Forget()
     {
         lock (_gate)
@@ -93,9 +107,13 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
         return table;
     }
 
-    /// <summary>Negative, because the usual route needs keys that have no gateway yet.</summary>
+    /// <summary>
+    /// Returns the next grain key to try. It is negative, to leave the positive keys to the usual route, which needs
+    /// keys that are not yet bound to a gateway.
+    /// </summary>
     private int NewKey() => -(_lastNew = (_lastNew % Keys) + 1);
 
+    /// <summary>The result of a survey: the nodes that own keys, and the grain keys that lead to them.</summary>
     /// <param name="Usual">The key of the usual route at the time of the survey.</param>
     private sealed record Table(int Usual, long At, NodeId[] Owners, Dictionary<NodeId, int> Routes);
 }

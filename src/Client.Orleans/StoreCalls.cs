@@ -46,7 +46,10 @@ internal sealed class StoreCalls
             : new() { Unavailable = ended.WhyNot };
     }
 
-    /// <summary>Every attempt has the id of the change, and those after a lost answer its age.</summary>
+    /// <summary>
+    /// Sends a change with retries. Every attempt has the same operation id, and after a lost response also the time
+    /// since that attempt, so that the store applies the change at most once.
+    /// </summary>
     public Task<WriteResult> SendAsync(
         Operation operation, string key, KeyChange change,
         Func<string, KeyChange, TimeSpan, CancellationToken, Task<Attempt<WriteResult>>> attempt,
@@ -90,7 +93,7 @@ internal sealed class StoreCalls
         return ended;
     }
 
-    /// <exception cref="StoreUnavailableException">There was none.</exception>
+    /// <exception cref="StoreUnavailableException">No node answered.</exception>
     public static T AnswerOf<T>(RetryResult<T> ended) =>
         ended is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ended.WhyNot);
 

@@ -7,9 +7,9 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Lets an Orleans client start behind a forwarded port. The client first asks a gateway which grains exist, and names
-/// the gateway by the address that it has dialed. A gateway with another address passes that request on, so it fails.
-/// Calls of grains work all the same, and the store's grains are known here.
+/// Supplies a built-in manifest of the store's grain types, so that an Orleans client can start behind a forwarded
+/// port. Orleans addresses its request for the manifest to the address that it dialed. A gateway whose own address
+/// differs forwards that request, which then fails, although grain calls work.
 /// </summary>
 internal sealed class StoreManifest(IServiceProvider services)
 {
@@ -29,7 +29,7 @@ internal sealed class StoreManifest(IServiceProvider services)
         }
         catch (Exception e) when (e is OrleansException or TimeoutException)
         {
-            // A silo port also accepts the connection, but answers no call.
+            // Make sure that this is a gateway: a silo port also accepts the connection, but answers no call.
             if (!_isKnown)
                 await GrainAttempts.PingAsync(services.GetRequiredService<IGrainFactory>()).ConfigureAwait(false);
             call.Result = _isKnown ? null : Build(); // null: nothing has changed

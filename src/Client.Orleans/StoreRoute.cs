@@ -4,15 +4,22 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The key of the store grain that a client calls; every key serves the same store. Orleans keeps the calls of a grain
-/// at one gateway, even if that node has lost its majority, and gives each new grain the next gateway.
+/// Switches gateways by changing the key of the store grain that a client calls; every key serves the same store.
+/// Orleans sends all calls to a grain through one gateway, even if that node has lost its majority, and assigns each
+/// new grain to the next gateway.
 /// </summary>
 internal sealed class StoreRoute(TimeProvider time)
 {
-    /// <summary>Orleans remembers the gateways of this many grains, and a node has an activation for each.</summary>
+    /// <summary>
+    /// The number of grain keys to cycle through. Orleans remembers the gateways of this many grains, and a node has an
+    /// activation for each.
+    /// </summary>
     private const int Keys = 8192;
 
-    /// <summary>A short outage must not use up the keys: all would lead to the one remaining gateway.</summary>
+    /// <summary>
+    /// The minimum time between two changes of the grain key. Without it, a short outage could use up all keys, and
+    /// bind them all to the one remaining gateway.
+    /// </summary>
     private static readonly TimeSpan ShortestStay = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -27,7 +34,10 @@ internal sealed class StoreRoute(TimeProvider time)
     public static IStoreGrain GrainOf(IGrainFactory grains, int key) =>
         grains.GetGrain<IStoreGrain>(GrainId.Create(StoreGrainTypes.Store, GrainIdKeyExtensions.CreateIntegerKey(key)));
 
-    /// <summary>Names a key that is known to lead to another node than the present one. A new key may not.</summary>
+    /// <summary>
+    /// Sets the grain key to use if the present one fails. It is known to lead to a different node, which a new key may
+    /// not.
+    /// </summary>
     public void SetNext(int present, int next)
     {
         lock (_gate)

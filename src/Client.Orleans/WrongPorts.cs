@@ -11,7 +11,7 @@ internal static class WrongPorts
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    /// <returns>What the addresses are, or null if any of them may be a gateway.</returns>
+    /// <returns>A description of the protocol at each address, or null if any of them may be a gateway.</returns>
     public static async Task<string?> DescribeAsync(
         IEnumerable<(string Host, int Port)> addresses, TimeProvider time, CancellationToken cancellation)
     {

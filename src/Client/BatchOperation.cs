@@ -7,8 +7,8 @@ namespace OrleansKv.Client;
 /// <param name="Key">The key that it reads or changes.</param>
 public abstract record BatchOperation(string Key)
 {
-    /// <summary>Validates it, in the same way for every transport.</summary>
-    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    /// <summary>Validates the operation, in the same way for every transport.</summary>
+    /// <exception cref="ArgumentException">The operation is invalid; the message says why.</exception>
     internal virtual PreparedOperation Prepare() =>
         throw new ArgumentException($"{GetType().Name} is not an operation of a batch.");
 
@@ -32,7 +32,7 @@ public abstract record BatchOperation(string Key)
 
     /// <summary>Sets when the key expires; the condition fails if there is no such key.</summary>
     /// <param name="Key">The key that it changes.</param>
-    /// <param name="TimeToLive">Null: never.</param>
+    /// <param name="TimeToLive">The time from now until the key expires, or null for no expiry.</param>
     /// <param name="Options">Only the condition and the idempotency key are used.</param>
     public sealed record Touch(string Key, TimeSpan? TimeToLive, WriteOptions? Options = null) : BatchOperation(Key)
     {
@@ -40,7 +40,7 @@ public abstract record BatchOperation(string Key)
             PreparedOperation.Of(OperationTable.Touch, Key, Options, timeToLive: TimeToLive);
     }
 
-    /// <summary>Adds to the integer of the key; an absent key counts from 0.</summary>
+    /// <summary>Adds to the integer stored in the key. A missing key counts as 0.</summary>
     public sealed record Increment(string Key, long By = 1, WriteOptions? Options = null) : BatchOperation(Key)
     {
         internal override PreparedOperation Prepare() =>
@@ -48,7 +48,8 @@ public abstract record BatchOperation(string Key)
     }
 
     /// <summary>
-    /// Deletes the key; the Value of the committed result is what it had. The condition fails if there is no such key.
+    /// Deletes the key, and returns the deleted value in the Value of the committed result. The condition fails if
+    /// there is no such key.
     /// </summary>
     public sealed record GetAndDelete(string Key, WriteOptions? Options = null) : BatchOperation(Key)
     {
@@ -58,7 +59,9 @@ public abstract record BatchOperation(string Key)
 
     /// <summary>Adds bytes to the end of the value; the Number of the committed result is its new length.</summary>
     /// <param name="Key">The key that it changes.</param>
-    /// <param name="Value">Its media type, like the time to live, counts only if the key is absent.</param>
+    /// <param name="Value">
+    /// The bytes to append. Their media type, like the time to live, is used only if the key is absent.
+    /// </param>
     /// <param name="Options">The condition, the time to live and the idempotency key.</param>
     public sealed record Append(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
     {

@@ -1,6 +1,8 @@
 namespace OrleansKv.Client;
 
-/// <summary>The result of the operation at the same position.</summary>
+/// <summary>
+/// The result of one operation in a batch or transaction. Results are in the order of the operations.
+/// </summary>
 public abstract record BatchResult
 {
     private BatchResult()

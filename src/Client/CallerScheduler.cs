@@ -10,15 +10,15 @@ namespace OrleansKv.Client;
 /// that thread to the task's scheduler. So the caller gets a task of this scheduler, which runs the callbacks on the
 /// offered thread. That thread is in the middle of the grain's turn, so nothing else uses the grain's state.
 /// </remarks>
-/// <param name="patience">The longest wait for a scheduler that is blocked without offering its thread.</param>
+/// <param name="patience">How long a callback may wait for the caller's scheduler before the call fails.</param>
 internal sealed class CallerScheduler(TimeSpan patience) : TaskScheduler
 {
-    /// <summary>Keeps the wait within the range of a timer.</summary>
+    /// <summary>The upper limit on the wait for the caller's scheduler, which must fit into a timer.</summary>
     private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
 
     private readonly TaskScheduler _caller = Current;
 
-    /// <summary>The lock of the two fields below. A blocked caller waits on it for their changes.</summary>
+    /// <summary>The lock for the two fields below. A blocked caller waits on it until one of them changes.</summary>
     private readonly object _gate = new();
     private Action? _nextCallback;
     private bool _hasEnded;
@@ -37,13 +37,13 @@ internal sealed class CallerScheduler(TimeSpan patience) : TaskScheduler
 #pragma warning restore RS0030
     }
 
-    /// <summary>Runs a callback of the caller. A call has one at a time.</summary>
+    /// <summary>Runs a callback on the caller's scheduler. Only one callback may be pending at a time.</summary>
     /// <exception cref="ChangeNotAppliedException">The scheduler is blocked; the callback will never run.</exception>
     public async Task<T> InvokeAsync<T>(Func<T> callback, CancellationToken cancellation)
     {
         if (_caller == Default || _caller == Current) return callback();
 
-        // The scheduler, a blocked caller and the timeout compete for the callback: the first to complete this has it.
+        // The scheduler, a blocked caller and the timeout race for the callback. The first to complete this task wins.
         var taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = Task.Factory.StartNew(RunOnce, CancellationToken.None, TaskCreationOptions.DenyChildAttach, _caller);
@@ -97,7 +97,7 @@ internal sealed class CallerScheduler(TimeSpan patience) : TaskScheduler
 
     protected override IEnumerable<Task> GetScheduledTasks() => [];
 
-    /// <returns>Null when the call has ended.</returns>
+    /// <returns>The next callback to run, or null when the call has ended.</returns>
     private Action? WaitForCallback()
     {
         lock (_gate)

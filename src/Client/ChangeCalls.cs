@@ -1,7 +1,7 @@
 namespace OrleansKv.Client;
 
 /// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
-/// <remarks>The calls without "Try" throw as those of <see cref="PlainCalls"/> do.</remarks>
+/// <remarks>The methods without "Try" throw on failure, like those of <see cref="PlainCalls"/>.</remarks>
 public static class ChangeCalls
 {
     /// <summary>Carries out any one change, and returns its result.</summary>
@@ -24,7 +24,7 @@ public static class ChangeCalls
     /// <summary>Deletes a key and returns its value, atomically: no two callers get the same one.</summary>
     /// <returns>Null if there is no such key.</returns>
     /// <exception cref="KeyValueException">
-    /// The key exists and the condition failed, it did not commit, or the outcome is unknown.
+    /// The key exists and the condition failed, the delete did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<Value?> GetAndDeleteAsync(
         this IKeyValueClient client, string key, WriteOptions? options = null,
@@ -36,10 +36,12 @@ public static class ChangeCalls
     }
 
     /// <summary>Adds bytes to the end of a value, atomically; an absent key is created with this value.</summary>
-    /// <param name="value">For example, <see cref="Value.FromText"/>. An existing key keeps its media type.</param>
+    /// <param name="value">
+    /// The bytes to append, such as from <see cref="Value.FromText"/>. An existing key keeps its media type.
+    /// </param>
     /// <returns>The new length in bytes.</returns>
     /// <exception cref="RequestRefusedException">The value is JSON, or would become too long.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static async Task<long> AppendAsync(
         this IKeyValueClient client, string key, Value value, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>

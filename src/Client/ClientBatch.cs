@@ -1,12 +1,12 @@
 namespace OrleansKv.Client;
 
-/// <summary>A batch for the transports that have no request for it: each operation is a call of its own.</summary>
+/// <summary>Runs a batch as one call per operation, for transports that have no batch request.</summary>
 internal static class ClientBatch
 {
     public const string TooLate = "The deadline of the batch had passed before this operation began.";
 
     /// <param name="within">The deadline of the whole batch.</param>
-    /// <param name="change">Gets an operation whose deadline is what is left of that.</param>
+    /// <param name="change">Sends one change, whose deadline is set to the time that the batch has left.</param>
     public static async Task<IReadOnlyList<BatchResult>> RunAsync(
         IKeyValueClient client, PreparedOperation[] operations, TimeSpan within, TimeProvider time,
         Func<PreparedOperation, CancellationToken, Task<WriteResult>> change, CancellationToken cancellationToken)

@@ -40,6 +40,7 @@ internal static class ClientTelemetry
         return span;
     }
 
+    /// <summary>Records the duration of a finished operation, and its error if it failed.</summary>
     /// <param name="error">"unavailable", "unknown" or an exception's type; null for an answer.</param>
     public static void Ended(
         Activity? span, string operation, string transport, string? error, TimeSpan took)

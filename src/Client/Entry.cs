@@ -1,7 +1,10 @@
 namespace OrleansKv.Client;
 
-/// <summary>A value with the revision that a compare and set needs.</summary>
+/// <summary>A typed value with its expiry and its revision, which a compare-and-set needs.</summary>
 /// <param name="Value">The value.</param>
 /// <param name="Revision">The revision of the key when it was read or stored.</param>
-/// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never, or unknown after an update.</param>
+/// <param name="ExpiresAt">
+/// When the key expires, by the nodes' clocks. Null if it never expires, and also in the result of an update that set a
+/// new time to live.
+/// </param>
 public sealed record Entry<T>(T Value, long Revision, DateTimeOffset? ExpiresAt);

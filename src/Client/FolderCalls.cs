@@ -7,7 +7,10 @@ namespace OrleansKv.Client;
 /// </remarks>
 public static class FolderCalls
 {
-    /// <summary>Lists one level, or the keys that a search finds, in byte order. It is not a snapshot.</summary>
+    /// <summary>
+    /// Lists the keys and folders directly in a folder, or the keys that match a search, in byte order. The listing is
+    /// not a snapshot.
+    /// </summary>
     /// <exception cref="ArgumentException">The query is not valid; thrown by the call itself.</exception>
     /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
     public static IAsyncEnumerable<FolderEntry> ListFolderAsync(
@@ -21,12 +24,12 @@ public static class FolderCalls
     }
 
     /// <summary>
-    /// Deletes the keys of a range one by one, not atomically. A key that is written meanwhile may remain. The heads of
-    /// sequences are kept, unless the prefix begins with "_sequences/".
+    /// Deletes the keys of a range one by one, not atomically. A key that is written meanwhile may remain. The keys in
+    /// which sequences record their last position are kept, unless the prefix begins with "_sequences/".
     /// </summary>
-    /// <param name="range">It needs a prefix, or both bounds.</param>
+    /// <param name="range">The keys to delete. The range must have a prefix, or both bounds.</param>
     /// <param name="progress">Gets the number of keys deleted so far.</param>
-    /// <returns>The number of deleted keys, without those whose answer was lost.</returns>
+    /// <returns>The number of deleted keys, not counting deletes whose response was lost.</returns>
     /// <exception cref="ArgumentException">The range is not valid.</exception>
     /// <exception cref="KeyValueException">A step failed. Earlier ones have taken effect: retry the call.</exception>
     public static Task<long> DeleteRangeAsync(
@@ -61,7 +64,9 @@ public static class FolderCalls
     }
 }
 
-/// <summary>A client whose nodes walk the folders for it.</summary>
+/// <summary>
+/// A client that can have the nodes list and delete folders, instead of going through the keys itself.
+/// </summary>
 internal interface IFolderClient
 {
     FolderWalk NewWalk();

@@ -2,9 +2,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Client;
 
-/// <summary>
-/// The store for .NET programs, over HTTP or over Orleans. Thread-safe: use one for the whole program.
-/// </summary>
+/// <summary>A client of the store, over HTTP or Orleans. It is thread-safe: use one for the whole program.</summary>
 /// <remarks>
 /// <para>
 /// These calls return results. The extension methods of <see cref="TypedCalls"/>,
@@ -20,10 +18,10 @@ namespace OrleansKv.Client;
 /// </remarks>
 public interface IKeyValueClient
 {
-    /// <summary>How typed calls without a JsonTypeInfo write and read values.</summary>
+    /// <summary>The serializer options for typed calls that are not given a JsonTypeInfo.</summary>
     JsonSerializerOptions Json { get; }
 
-    /// <summary>Reads, linearizably unless the options say otherwise.</summary>
+    /// <summary>Reads a key. The read is linearizable unless the options say otherwise.</summary>
     Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default);
 
@@ -31,21 +29,21 @@ public interface IKeyValueClient
     Task<WriteResult> TrySetAsync(
         string key, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a key; the condition fails, without a revision, if there is no such key.</summary>
+    /// <summary>Deletes a key. If it does not exist, the result is ConditionFailed with a null revision.</summary>
     /// <remarks>The revision of a committed delete is 0 over HTTP, which does not carry it.</remarks>
     Task<WriteResult> TryDeleteAsync(
         string key, WriteOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Adds to the integer in the key, which keeps its time to live; an absent key counts from 0. The sum is the
-    /// Number of the committed result.
+    /// Adds to the integer stored in a key, which keeps its time to live. A missing key counts as 0. The new value is
+    /// in the Number of the committed result.
     /// </summary>
     Task<WriteResult> TryIncrementAsync(
         string key, long by = 1, WriteOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Sets when the key expires, without sending its value; null: never. The condition fails, without a revision,
-    /// if there is no such key.
+    /// Sets a key's time to live without sending its value; null removes the expiry. If the key does not exist, the
+    /// result is ConditionFailed with a null revision.
     /// </summary>
     Task<WriteResult> TryTouchAsync(
         string key, TimeSpan? timeToLive, WriteOptions? options = null,
@@ -56,32 +54,39 @@ public interface IKeyValueClient
     /// <see cref="SequenceKeys.KeyAt"/> makes the key; its Revision is 0.
     /// </summary>
     /// <param name="prefix">What the keys of the sequence begin with, such as "jobs/".</param>
-    /// <param name="options">A push takes no condition.</param>
+    /// <param name="options">
+    /// The options of the write. They must have no condition, because the key is always new.
+    /// </param>
     Task<WriteResult> TryPushAsync(
         string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(TryPushAsync)}.");
 
-    /// <summary>Deletes every key, atomically, and never what was written after it took effect.</summary>
+    /// <summary>
+    /// Deletes every key atomically. The client's retries never delete keys that were written after the clear took
+    /// effect.
+    /// </summary>
     Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Sends several operations in one request, each with its own result, in order. Not atomic: some may take effect
     /// while others do not.
     /// </summary>
-    /// <param name="operations">At most 1,000.</param>
-    /// <param name="deadline">The deadline of the whole batch; null: the policy's.</param>
-    /// <exception cref="ArgumentException">An operation cannot be sent; none of them was.</exception>
+    /// <param name="operations">The operations to run, at most 1,000.</param>
+    /// <param name="deadline">
+    /// The time limit for the whole batch, or null for <see cref="RetryPolicy.Deadline"/>.
+    /// </param>
+    /// <exception cref="ArgumentException">An operation is invalid; nothing was sent.</exception>
     Task<IReadOnlyList<BatchResult>> BatchAsync(
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Compares keys, and carries out one of two lists of operations, atomically and at one instant. The methods
-    /// of <see cref="TransactionCalls"/> are built on it.
+    /// Checks the transaction's comparisons and runs its Then or its Else operations, all in one atomic step. The
+    /// methods of <see cref="TransactionCalls"/> are built on this one.
     /// </summary>
-    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    /// <exception cref="ArgumentException">The transaction is invalid; the message says why.</exception>
     /// <exception cref="RequestRefusedException">A node rejected it, for example because it is too long.</exception>
-    /// <exception cref="NotSupportedException">A client of your own lacks the method.</exception>
+    /// <exception cref="NotSupportedException">A custom client does not implement this method.</exception>
     Task<TransactionResult> TryTransactAsync(Transaction transaction, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} has no transactions: implement TryTransactAsync.");
 
@@ -96,10 +101,10 @@ public interface IKeyValueClient
     IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default);
 
-    /// <summary>One page of a range. The methods of <see cref="RangeCalls"/> fetch the pages for you.</summary>
+    /// <summary>Reads one page of a key range. The methods of <see cref="RangeCalls"/> do the paging for you.</summary>
     /// <param name="values">Whether the entries include their values.</param>
     /// <exception cref="ArgumentException">The query is not valid.</exception>
-    /// <exception cref="NotSupportedException">The node runs an older program, which knows only prefixes.</exception>
+    /// <exception cref="NotSupportedException">The node runs an older version that lists only by prefix.</exception>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default) =>
@@ -109,7 +114,9 @@ public interface IKeyValueClient
     /// Reads the revisions that a key has kept, newest first and linearizably. A key that no history policy covers has
     /// only its current one. <see cref="KeyHistory.Find"/> picks a revision.
     /// </summary>
-    /// <exception cref="NotSupportedException">The node is older than 0.6, or your own client lacks this.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The node is older than 0.6, or a custom client does not implement this method.
+    /// </exception>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");

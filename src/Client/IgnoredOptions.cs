@@ -4,11 +4,11 @@ using System.Runtime.CompilerServices;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Warns of options that a call accepts but does not use. Released programs may pass them, so they cannot be refused.
+/// Warns about options that a call accepts but does not use. Rejecting them would break existing programs.
 /// </summary>
 internal static class IgnoredOptions
 {
-    /// <summary>The warnings that each client has logged. They are few, because no key is part of them.</summary>
+    /// <summary>The warnings that each client has logged, by call and option name, so the sets stay small.</summary>
     private static readonly ConditionalWeakTable<IChangeClient, ConcurrentDictionary<string, bool>> Logged = [];
 
     /// <summary>Logs a warning, once for each client, call and option.</summary>
@@ -19,7 +19,7 @@ internal static class IgnoredOptions
             logger.OptionIgnored(call, option, advice);
     }
 
-    /// <summary>Checks a single change.</summary>
+    /// <summary>Warns if the options of a change have a time to live that the change does not use.</summary>
     public static void Check(IKeyValueClient client, PreparedOperation prepared)
     {
         if (!prepared.IgnoresTimeToLive) return;
@@ -28,7 +28,7 @@ internal static class IgnoredOptions
         Warn(client, $"A {operation.CallName}", nameof(WriteOptions.TimeToLive), advice);
     }
 
-    /// <summary>Checks the operations of a batch or a transaction.</summary>
+    /// <summary>Warns about an unused time to live or deadline in the operations of a batch or transaction.</summary>
     /// <param name="deadline">The deadline of the whole call.</param>
     public static void Check(IKeyValueClient client, IEnumerable<PreparedOperation> operations, TimeSpan? deadline)
     {

@@ -5,14 +5,14 @@ namespace OrleansKv.Client;
 /// <summary>A key in a list.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Revision">Its revision, for a compare and set.</param>
-/// <param name="Value">Null if the list was requested without values.</param>
+/// <param name="Value">The value, or null if the list was requested without values.</param>
 /// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
 public sealed record KeyEntry(string Key, long Revision, Value? Value, DateTimeOffset? ExpiresAt);
 
 /// <summary>A key in a typed list.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Revision">Its revision, for a compare and set.</param>
-/// <param name="Value">The default of the type if there is an error.</param>
+/// <param name="Value">The deserialized value, or the type's default if the value could not be deserialized.</param>
 /// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
 /// <param name="Error">Why the stored value is not JSON of the type; null if it is.</param>
 public sealed record KeyEntry<T>(string Key, long Revision, T? Value, DateTimeOffset? ExpiresAt, string? Error)

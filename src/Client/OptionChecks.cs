@@ -5,7 +5,7 @@ namespace OrleansKv.Client;
 /// </summary>
 internal static class OptionChecks
 {
-    /// <summary>The most operations in one batch, as in the API.</summary>
+    /// <summary>The maximum number of operations in a batch, the same as in the HTTP API.</summary>
     public const int BatchOperations = 1000;
 
     private static readonly WriteOptions Defaults = new();
@@ -33,7 +33,7 @@ internal static class OptionChecks
         return options;
     }
 
-    /// <exception cref="ArgumentException">The token is not the token of a watch.</exception>
+    /// <exception cref="ArgumentException">The resume token is malformed, or the options conflict.</exception>
     public static WatchOptions Checked(this WatchOptions? options)
     {
         options ??= new();
@@ -60,7 +60,7 @@ internal static class OptionChecks
             throw new ArgumentException("The deadline must be above 0.", paramName);
     }
 
-    /// <summary>Without the "(Parameter 'x')" that the framework adds.</summary>
+    /// <summary>Returns the exception's message without the "(Parameter 'x')" suffix that .NET adds.</summary>
     public static string Plain(ArgumentException e) => e.ParamName is { } name
         ? e.Message.Replace($" (Parameter '{name}')", "", StringComparison.Ordinal)
         : e.Message;

@@ -8,7 +8,9 @@ namespace OrleansKv.Client;
 /// <summary>Validates options at the start of a host, and in constructors that are used without a host.</summary>
 internal static class OptionValidation
 {
-    /// <summary>Called once for each type of options; also covers named options.</summary>
+    /// <summary>
+    /// Registers a validator for an options type, unless it is registered. It also covers named options.
+    /// </summary>
     public static void AddValidator<TOptions, TValidator>(this IServiceCollection services)
         where TOptions : class
         where TValidator : class, IValidateOptions<TOptions>, new() =>
@@ -26,8 +28,8 @@ internal static class OptionValidation
 }
 
 /// <summary>
-/// The names in configuration sections. They are checked before the values are bound, because the framework's message
-/// about an unknown name has neither its path nor the known names.
+/// Checks configuration sections for unknown option names. This runs before binding, because the binder's own error
+/// gives neither the path of the unknown name nor the valid names.
 /// </summary>
 internal static class OptionNames
 {
@@ -37,7 +39,7 @@ internal static class OptionNames
         nameof(RetryPolicy.LostAnswerRetries), nameof(RetryPolicy.FirstPause), nameof(RetryPolicy.LongestPause),
     ];
 
-    /// <param name="isOther">Which sections inside this one belong to something else; null: none.</param>
+    /// <param name="isOther">Selects child sections to skip because they configure something else; may be null.</param>
     /// <exception cref="InvalidOperationException">A name is unknown.</exception>
     public static void Check(
         IConfiguration section, string[] known, Func<IConfigurationSection, bool>? isOther = null)

@@ -31,9 +31,9 @@ public static class PlainCalls
             : null;
 
     /// <summary>Stores bytes as application/octet-stream.</summary>
-    /// <param name="bytes">At most 1 MiB. Copied by the call.</param>
-    /// <returns>The revision.</returns>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <param name="bytes">The bytes to store, at most 1 MiB. The call copies them.</param>
+    /// <returns>The new revision of the key.</returns>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static Task<long> SetBytesAsync(
         this IKeyValueClient client, string key, ReadOnlyMemory<byte> bytes, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -47,11 +47,11 @@ public static class PlainCalls
         SetBytesAsync(client, key, bytes, options: null, cancellationToken);
 
     /// <summary>Stores the text as text/plain, in UTF-8.</summary>
-    /// <returns>The revision.</returns>
+    /// <returns>The new revision of the key.</returns>
     /// <exception cref="ArgumentException">
     /// The text has an unpaired surrogate, or is longer than 1 MiB in UTF-8.
     /// </exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static Task<long> SetStringAsync(
         this IKeyValueClient client, string key, string text, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -66,7 +66,7 @@ public static class PlainCalls
     /// <summary>Deletes a key.</summary>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">
-    /// A revision did not match, it did not commit, or the outcome is unknown.
+    /// The condition failed, the change did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<bool> DeleteAsync(
         this IKeyValueClient client, string key, WriteOptions? options = null,
@@ -85,17 +85,17 @@ public static class PlainCalls
     /// <summary>Deletes a key only if it is at this revision.</summary>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="ConditionFailedException">The key is at another revision.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     [OverloadResolutionPriority(-1)] // new() and default mean options
     public static Task<bool> DeleteAsync(
         this IKeyValueClient client, string key, long ifRevision, CancellationToken cancellationToken = default) =>
         DeleteAsync(client, key, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
-    /// <summary>Adds to the integer of a key, atomically; an absent key counts from 0.</summary>
-    /// <param name="by">May be negative.</param>
-    /// <returns>The sum.</returns>
-    /// <exception cref="IncrementRefusedException">Not an integer, or the sum is too large.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <summary>Atomically adds to the integer stored in a key. A missing key counts as 0.</summary>
+    /// <param name="by">The amount to add, which may be negative.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="IncrementRefusedException">The value is not an integer, or the sum would overflow.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static async Task<long> IncrementAsync(
         this IKeyValueClient client, string key, long by = 1, WriteOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -112,10 +112,10 @@ public static class PlainCalls
         IncrementAsync(client, key, by, options: null, cancellationToken);
 
     /// <summary>Sets when the key expires without sending its value.</summary>
-    /// <param name="timeToLive">Counted from now; null: the key never expires.</param>
+    /// <param name="timeToLive">The time from now until the key expires, or null for no expiry.</param>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">
-    /// A revision did not match, it did not commit, or the outcome is unknown.
+    /// The condition failed, the change did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<bool> TouchAsync(
         this IKeyValueClient client, string key, TimeSpan? timeToLive, WriteOptions? options = null,
@@ -133,10 +133,10 @@ public static class PlainCalls
         TouchAsync(client, key, timeToLive, options: null, cancellationToken);
 
     /// <summary>Sets when the key expires, only if it is at this revision.</summary>
-    /// <param name="timeToLive">Counted from now; null: the key never expires.</param>
+    /// <param name="timeToLive">The time from now until the key expires, or null for no expiry.</param>
     /// <returns>The new revision, for the next compare and set.</returns>
     /// <exception cref="ConditionFailedException">The key is at another revision, or absent.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     [OverloadResolutionPriority(-1)] // new() and default mean options
     public static async Task<long> TouchAsync(
         this IKeyValueClient client, string key, TimeSpan? timeToLive, long ifRevision,
@@ -148,7 +148,7 @@ public static class PlainCalls
     }
 
     /// <summary>Deletes every key, atomically.</summary>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static async Task ClearAsync(
         this IKeyValueClient client, CancellationToken cancellationToken = default)
     {

@@ -3,12 +3,14 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Client;
 
 /// <summary>An operation whose arguments are valid, in the form from which every transport sends it.</summary>
-/// <param name="Change">Without an id yet; null for a read.</param>
-/// <param name="IdempotencyKey">Null: the caller gave none.</param>
+/// <param name="Change">The change to make, initially without an operation id; null for a read.</param>
+/// <param name="IdempotencyKey">The caller's idempotency key, if any.</param>
 internal readonly record struct PreparedOperation(
     Key Key, Change? Change, string? IdempotencyKey = null, TimeSpan? Deadline = null)
 {
-    /// <summary>The condition of the caller; that of the change may also say that its key must exist.</summary>
+    /// <summary>
+    /// The condition as the caller gave it. The change's own condition may add that the key must exist.
+    /// </summary>
     public Condition Given { get; private init; }
 
     /// <summary>Whether the caller's options have a time to live that this operation does not use.</summary>
@@ -64,17 +66,19 @@ internal readonly record struct PreparedOperation(
         return prepared;
     }
 
-    /// <summary>The caller's idempotency key, or a new one. Called once, so all attempts share it.</summary>
+    /// <summary>
+    /// Returns the caller's idempotency key, or a new one. Call it once, so that all attempts share the key.
+    /// </summary>
 #pragma warning disable RS0030 // unique among all clients
     public string ChooseIdempotencyKey() => IdempotencyKey ?? Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030
 
     /// <summary>
-    /// For a transport that passes the change itself: it gets its id, and a copy of the bytes, because it may be sent
-    /// later, or again, when the caller has changed its array.
+    /// Returns this operation with an operation id and a copy of its value, for transports that pass the change as an
+    /// object. The copy is needed because the caller may modify its array before the change is sent or retried.
     /// </summary>
     /// <param name="ids">
-    /// The id allocator of the node in this process, if there is one: its ids are cheaper than new keys.
+    /// The id allocator of the node in this process, if any. It is cheaper than generating an idempotency key.
     /// </param>
     public PreparedOperation Identified(OperationIdAllocator? ids = null)
     {
@@ -92,20 +96,24 @@ internal readonly record struct PreparedOperation(
     }
 }
 
-/// <summary>A client of this library: it sends every change in the same way.</summary>
+/// <summary>Implemented by this library's clients, which send all changes of a single key through one method.</summary>
 internal interface IChangeClient : IKeyValueClient
 {
-    /// <summary>For what is built on the client and has no log of its own.</summary>
+    /// <summary>The client's logger, for features built on the client, such as locks; null if it has none.</summary>
     ILogger? Logger => null;
 
-    /// <summary>The deadline of a call that has none of its own; null: the default.</summary>
+    /// <summary>The client's configured time limit for a call, or null if the default applies.</summary>
     TimeSpan? Deadline => null;
 
-    /// <summary>Returns a revision of a history with the very bytes that were stored.</summary>
+    /// <summary>
+    /// Returns a revision from a key's history with exactly the bytes that were stored. Over HTTP, that may take a
+    /// second request.
+    /// </summary>
     Task<KeyRevision> WithExactValueAsync(Key key, KeyRevision kept, CancellationToken cancellationToken) =>
         Task.FromResult(kept);
 
-    /// <param name="operation">Not a read.</param>
+    /// <summary>Sends one change, with retries.</summary>
+    /// <param name="operation">Any operation except a get.</param>
     Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken);
 
     Task<WriteResult> IKeyValueClient.TrySetAsync(

@@ -10,7 +10,7 @@ internal sealed class PreparedTransaction
 
     private readonly Transaction _given;
 
-    /// <exception cref="ArgumentException">It cannot be sent; the message says why.</exception>
+    /// <exception cref="ArgumentException">The transaction is invalid; the message says why.</exception>
     public PreparedTransaction(Transaction transaction)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -54,8 +54,8 @@ internal sealed class PreparedTransaction
     public (Key Key, Condition Condition)[] If { get; }
 
     /// <summary>
-    /// The operations of the first branch, with copies of the values. A delete has the condition that its caller gave,
-    /// if any.
+    /// The operations of this branch, with copies of their values. A delete has only the condition that its caller
+    /// gave, so by default its key need not exist.
     /// </summary>
     public PreparedOperation[] Then { get; }
 
@@ -64,28 +64,31 @@ internal sealed class PreparedTransaction
 
     public IEnumerable<Key> Keys => If.Select(test => test.Key).Concat(Then.Concat(Else).Select(step => step.Key));
 
-    /// <summary>The key that all attempts share; null if the transaction only reads.</summary>
+    /// <summary>The idempotency key that all attempts share; null if the transaction only reads.</summary>
     public string? IdempotencyKey { get; }
 
     public TimeSpan? Deadline => _given.Deadline;
 
     /// <summary>
-    /// A retry that writes nothing leaves no id behind, so an attempt whose answer was lost may still commit. That is
-    /// ruled out only if a comparison has failed that can never hold again: one of a revision.
+    /// Whether the outcome is still unknown after a retry was answered. A retry that writes nothing records no
+    /// operation id, so the earlier, unanswered attempt may still commit. Only a failed revision comparison rules that
+    /// out, because it can never hold again.
     /// </summary>
     /// <param name="hasWritten">Whether the answer to the retry has a committed change.</param>
-    /// <returns>Whether the answer to a retry leaves the outcome unknown.</returns>
     public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions) =>
         !hasWritten && (succeeded || !comparesOnlyRevisions);
 
-    /// <summary>The result of one operation. A get has none in the answer to a retry.</summary>
+    /// <summary>
+    /// Wraps the result of one operation. With no arguments, it reports a get whose result was not kept, because an
+    /// earlier attempt committed the transaction.
+    /// </summary>
     public static BatchResult ResultOf(ReadResult? read = null, WriteResult? written = null) => written is null
         ? new BatchResult.Read(read ?? new ReadResult.Unavailable(NotKept))
         : new BatchResult.Written(written);
 
-    /// <summary>The result of a transaction whose lists were not carried out.</summary>
+    /// <summary>Builds the result of a transaction that failed, or whose outcome is unknown.</summary>
     /// <param name="refusedAt">The index of the operation that failed, if one did.</param>
-    /// <param name="isThen">Whether that is in the first list.</param>
+    /// <param name="isThen">Whether that operation is in the Then branch.</param>
     /// <exception cref="RequestRefusedException">The transaction is over a limit.</exception>
     public TransactionResult Failed(WriteResult outcome, int? refusedAt = null, bool isThen = false) =>
         refusedAt is null && outcome is WriteResult.TooLong(var reason)
@@ -95,6 +98,7 @@ internal sealed class PreparedTransaction
                 Refused = refusedAt is { } at ? (isThen ? _given.IfSo : _given.Otherwise).ElementAtOrDefault(at) : null,
             };
 
+    /// <summary>Returns the answer, or an unknown outcome if an earlier attempt may still commit.</summary>
     /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>
     public TransactionResult Settled(TransactionResult answer, string? lost) =>
         lost is not null && LeavesOpen(

@@ -14,7 +14,7 @@ public static class RangeCalls
     /// during the enumeration.
     /// </summary>
     /// <param name="values">Whether the entries include their values.</param>
-    /// <param name="limit">The most keys; null: all. The store reads no more than these.</param>
+    /// <param name="limit">The maximum number of keys, or null for all. The store reads no more than that.</param>
     public static IAsyncEnumerable<KeyEntry> ListRangeAsync(
         this IKeyValueClient client, KeyRange range, bool values = false, int? limit = null,
         CancellationToken cancellationToken = default)
@@ -45,7 +45,9 @@ public static class RangeCalls
     /// time are given different keys, so they may finish out of order.
     /// </summary>
     /// <returns>Null if the range is empty.</returns>
-    /// <exception cref="TakeUnknownException">The entry may have been deleted; the exception has it.</exception>
+    /// <exception cref="TakeUnknownException">
+    /// The entry may have been deleted. The exception contains the entry, so that it is not lost.
+    /// </exception>
     public static async Task<KeyEntry?> TakeAsync(
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
     {
@@ -82,7 +84,9 @@ public static class RangeCalls
         while (query.After is not null && limit > 0);
     }
 
-    /// <summary>A page by a client that can only list whole prefixes.</summary>
+    /// <summary>
+    /// Builds a page by listing the whole prefix and filtering it, for clients without range queries.
+    /// </summary>
     internal static async Task<EntryPage> FilterAsync(
         IKeyValueClient client, ListQuery query, bool values, CancellationToken cancellationToken)
     {
@@ -105,10 +109,11 @@ public static class RangeCalls
 }
 
 /// <summary>
-/// It is unknown whether a take has deleted its entry. If it has not, another worker will get the entry too.
+/// Thrown when it is unknown whether TakeAsync deleted its entry. If it did not, another worker will get the entry too.
 /// </summary>
 public sealed class TakeUnknownException : KeyValueException
 {
+    /// <summary>Creates the exception for an entry that may have been deleted.</summary>
     /// <param name="reason">Why the outcome of the delete is unknown.</param>
     public TakeUnknownException(KeyEntry entry, string reason)
         : base($"The key {entry.Key} may or may not have been taken: {reason}") => Data[nameof(Entry)] = new object?[]

@@ -4,11 +4,14 @@ namespace OrleansKv.Client;
 public sealed record ReadOptions
 {
     /// <summary>
-    /// Local reads only the replica of the node that answers: the value may be stale, and may never have been
-    /// chosen by a majority. Over Orleans, every read is linearizable.
+    /// The consistency of the read; linearizable by default. A Local read uses only the replica of the node that
+    /// answers, so its value may be stale, or may never have been committed. Over Orleans, every read is linearizable.
     /// </summary>
     public Consistency Consistency { get; init; }
 
-    /// <summary>From the first attempt to the end, above 0; null: the policy's.</summary>
+    /// <summary>
+    /// The time limit for the call, including retries. It must be positive; null uses
+    /// <see cref="RetryPolicy.Deadline"/>.
+    /// </summary>
     public TimeSpan? Deadline { get; init; }
 }

@@ -17,8 +17,7 @@ public sealed class RetryPolicy
     private const double Day = 86_400;
 
     /// <summary>
-    /// The longest time from the first attempt to the end, retries included. Default 10 s: enough for several
-    /// failovers.
+    /// The time limit for an operation, including retries. Default 10 s, enough for several failovers.
     /// </summary>
     [OptionRange(Shortest, Day, "seconds")]
     public TimeSpan Deadline { get; set; } = TimeSpan.FromSeconds(10);
@@ -38,24 +37,30 @@ public sealed class RetryPolicy
     public TimeSpan RefusedPatience { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Retries of a change without a revision in its condition whose answer was lost. Default 3. The store applies
-    /// the change at most once. If it can no longer tell whether it has, the outcome is unknown: read the key.
+    /// How many times a change is retried after its response was lost. Default 3. A change that is conditional on a
+    /// revision is retried until the deadline instead. The store applies the change at most once. If it can no longer
+    /// tell whether it has, the outcome is unknown: read the key.
     /// </summary>
     [OptionRange(0, int.MaxValue, "retries")]
     public int LostAnswerRetries { get; set; } = 3;
 
-    /// <summary>The pause before the second round over the nodes; it doubles each round. Default 50 ms.</summary>
+    /// <summary>
+    /// The initial pause, after every node has been tried once. It doubles each round. Default 50 ms.
+    /// </summary>
     [OptionRange(Shortest, Day, "seconds")]
     public TimeSpan FirstPause { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest pause between rounds. Default 1 s: a lost node's keys are served again sooner.</summary>
+    /// <summary>
+    /// The maximum pause between rounds of retries. Default 1 s, because the cluster normally recovers from the loss of
+    /// a node within that time.
+    /// </summary>
     [OptionRange(Shortest, Day, "seconds")]
     [NotBelowFirstPause]
     public TimeSpan LongestPause { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The last part of a deadline, in which a change that is definitely not applied is no longer sent. An attempt that
-    /// the deadline cuts off would make its outcome unknown.
+    /// Returns the safety margin before a deadline, during which a change that has not been applied is no longer sent.
+    /// If the deadline interrupted an attempt, the outcome would be unknown.
     /// </summary>
     internal static TimeSpan ReserveOf(TimeSpan deadline) =>
         TimeSpan.FromTicks(Math.Min(deadline.Ticks / 5, TimeSpan.TicksPerSecond));
@@ -63,7 +68,9 @@ public sealed class RetryPolicy
     /// <summary>
     /// Lengthens a Retry-After by up to half, so that clients that were refused together do not return together.
     /// </summary>
-    /// <param name="left">The time until the deadline. The jitter takes at most half of what the pause leaves.</param>
+    /// <param name="left">
+    /// The time until the deadline. Jitter uses at most half of what remains after Retry-After.
+    /// </param>
     internal static TimeSpan WithJitter(TimeSpan retryAfter, TimeSpan left, Random random)
     {
         if (retryAfter <= TimeSpan.Zero || retryAfter >= left) return retryAfter;
@@ -72,7 +79,8 @@ public sealed class RetryPolicy
     }
 
     /// <summary>
-    /// Exponential, with jitter over the upper half, so that clients that failed together do not retry together.
+    /// Returns the pause after a round of attempts. It grows exponentially and is randomly shortened by up to half, so
+    /// that clients that failed together do not retry together.
     /// </summary>
     internal TimeSpan Pause(int round, Random random)
     {

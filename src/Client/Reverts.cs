@@ -2,17 +2,22 @@ using System.Globalization;
 
 namespace OrleansKv.Client;
 
-/// <summary>The rules of a revert, for the client and for 'kv revert'.</summary>
+/// <summary>The rules for restoring a key to an earlier revision, shared by the client and 'kv revert'.</summary>
 /// <remarks>
 /// A revert is a read and a compare-and-set, so the nodes need no rule for it, and a retry still has the value if its
 /// revision has left the history. It keeps the old time of expiry, so that locks and sessions do not come back.
 /// </remarks>
 internal static class Reverts
 {
-    /// <summary>The time of a revision and its expiry come from two readings of a clock.</summary>
+    /// <summary>
+    /// How much two lifetimes may differ and still count as equal. A revision's timestamp and its expiry come from
+    /// separate clock readings.
+    /// </summary>
     private static readonly TimeSpan LifetimeSlack = TimeSpan.FromSeconds(1);
 
-    /// <summary>Finds the newest revision that differs from the current one. A repeated write does not.</summary>
+    /// <summary>
+    /// Finds the newest revision that differs from the current one, skipping repeats of the same write.
+    /// </summary>
     /// <returns>Null if the history has none.</returns>
     public static KeyRevision? LastDifferent(KeyHistory history) =>
         history.Revisions.FirstOrDefault(old => !IsSameWrite(old, history.Revisions[0]));
@@ -27,8 +32,8 @@ internal static class Reverts
     }
 
     /// <summary>Decides what a revert does to a key.</summary>
-    /// <param name="old">Null: the key did not exist.</param>
-    /// <returns>With a reason if the revert is impossible.</returns>
+    /// <param name="old">The revision to restore, or null if the key did not exist then.</param>
+    /// <returns>The effect on the key, and a reason if the revert is impossible.</returns>
     public static (RevertFate Fate, string? Why) Compare(
         Key key, KeyRevision current, KeyRevision? old, DateTimeOffset now)
     {
@@ -44,12 +49,14 @@ internal static class Reverts
     }
 
     /// <summary>
-    /// Whether a value from a history over HTTP must be read again, raw. There, a JSON string looks like bytes that
-    /// only claim to be JSON.
+    /// Whether a value from an HTTP history response must be fetched again as raw bytes. That response encodes a JSON
+    /// string in the same way as invalid JSON that was stored with a JSON media type.
     /// </summary>
     public static bool IsAmbiguous(Value? value) => value is { ContentType: Value.Json, Bytes.Span: [(byte)'"', ..] };
 
-    /// <summary>Writes the old state, on the condition that the key is still as it was read.</summary>
+    /// <summary>
+    /// Builds the operation that restores the old state, on condition that the key is still as it was read.
+    /// </summary>
     public static BatchOperation Change(Key key, KeyRevision current, KeyRevision? old)
     {
         var unchanged = current.Value is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(current.Revision);
@@ -73,7 +80,7 @@ internal static class Reverts
     }
 }
 
-/// <summary>What a revert does to a key. From <see cref="Unknown"/> on, the key is not as it should be.</summary>
+/// <summary>What a revert does to a key. <see cref="Unknown"/> and all later members are failures.</summary>
 internal enum RevertFate
 {
     Created,
@@ -81,7 +88,7 @@ internal enum RevertFate
     Deleted,
     Same,
 
-    /// <summary>The history does not reach back.</summary>
+    /// <summary>The key's history does not go back far enough.</summary>
     Unknown,
 
     /// <summary>The earlier value would have expired by now.</summary>

@@ -2,11 +2,12 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
 
-/// <summary>Reads the history of a key as a .NET type, and goes back in it.</summary>
+/// <summary>Reads the history of a key as a .NET type, and reverts a key to an earlier revision.</summary>
 public static class RevisionCalls
 {
     /// <summary>
-    /// Reads the revisions that a key has kept, newest first. A value of another type is reported, not thrown.
+    /// Reads the revisions that a key has kept, newest first. A value that cannot be deserialized is reported in its
+    /// revision's Error, instead of by an exception.
     /// </summary>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     public static Task<KeyHistory<T>> GetHistoryAsync<T>(
@@ -14,7 +15,7 @@ public static class RevisionCalls
         GetHistoryAsync(client, key, TypedCalls.InfoOf<T>(client), cancellationToken);
 
     /// <inheritdoc cref="GetHistoryAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static async Task<KeyHistory<T>> GetHistoryAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
@@ -31,17 +32,17 @@ public static class RevisionCalls
     }
 
     /// <summary>
-    /// Writes an earlier state of a key as a new revision: its value with its media type and expiry, or its deletion.
-    /// It never overwrites a change that it has not seen.
+    /// Restores an earlier state of a key as a new revision: its value with its media type and expiry, or its deletion.
+    /// If the key changes concurrently, the call fails instead of overwriting that change.
     /// </summary>
     /// <param name="toRevision">
-    /// Null: the last state that differs from the current one. A second such call undoes the first, whereas a call with
-    /// a revision is safe to repeat.
+    /// The revision to restore, or null for the last state that differs from the current one. With null, a second call
+    /// undoes the first; a call with a revision is safe to repeat.
     /// </param>
-    /// <returns>The revision whose state the key has again.</returns>
+    /// <returns>The earlier revision that was restored.</returns>
     /// <exception cref="RequestRefusedException">That state is not kept, has expired, or cannot be written.</exception>
     /// <exception cref="ConditionFailedException">The key was changed during the call.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static async Task<KeyRevision> RevertAsync(
         this IKeyValueClient client, string key, long? toRevision = null, CancellationToken cancellationToken = default)
     {
@@ -82,11 +83,13 @@ public sealed record KeyHistory<T>(IReadOnlyList<KeyRevision<T>> Revisions, Hist
     public KeyRevision<T>? Find(long revision) => Revisions.FirstOrDefault(kept => kept.Revision == revision);
 }
 
-/// <summary>A key as one change left it, with a value of a .NET type.</summary>
+/// <summary>One revision in a key's history, with its value deserialized to a .NET type.</summary>
 /// <param name="Revision">The revision that the change gave the key.</param>
 /// <param name="Kind">What the change did.</param>
 /// <param name="Time">When the change was made; null: not recorded.</param>
-/// <param name="Value">The default of the type for a deletion, an expiry or an error.</param>
+/// <param name="Value">
+/// The value; the type's default if the key was deleted or expired, or the value could not be deserialized.
+/// </param>
 /// <param name="ExpiresAt">When the value was due to expire; null: never.</param>
 /// <param name="Error">Why the stored value is not JSON of the type; null if it is, or if there is none.</param>
 public sealed record KeyRevision<T>(

@@ -3,11 +3,13 @@ namespace OrleansKv.Client;
 /// <summary>Adds entries to sequences, whose keys the store numbers.</summary>
 public static class SequenceCalls
 {
-    /// <summary>Stores a value under the next key of a sequence, once, even if it has to be retried.</summary>
+    /// <summary>Stores a value under the next key of a sequence. The client's retries never add it twice.</summary>
     /// <param name="prefix">What the keys of the sequence begin with, such as "jobs/".</param>
-    /// <param name="options">A push takes no condition.</param>
+    /// <param name="options">
+    /// The options of the write. They must have no condition, because the key is always new.
+    /// </param>
     /// <returns>The new key; see <see cref="SequenceKeys"/>.</returns>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     public static async Task<string> PushAsync(
         this IKeyValueClient client, string prefix, Value value, WriteOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -17,7 +19,7 @@ public static class SequenceCalls
         return SequenceKeys.KeyAt(prefix, result.OrThrow(prefix).Number!.Value);
     }
 
-    /// <summary>A push travels as a put whose key is the prefix.</summary>
+    /// <summary>Validates a push, and represents it as a put whose key is the prefix of the sequence.</summary>
     /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>
     internal static PreparedOperation Prepare(string prefix, Value value, WriteOptions? options)
     {

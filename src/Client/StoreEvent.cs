@@ -7,7 +7,9 @@ namespace OrleansKv.Client;
 /// </param>
 public abstract record StoreEvent(string? Token)
 {
-    /// <summary>Only with <see cref="WatchOptions.History"/>: when a key was changed; null: not recorded.</summary>
+    /// <summary>
+    /// When the key was changed. Null without <see cref="WatchOptions.History"/>, or if the time was not recorded.
+    /// </summary>
     public DateTimeOffset? Time { get; init; }
 
     /// <summary>The watch is established: every later write will be delivered.</summary>
@@ -17,10 +19,10 @@ public abstract record StoreEvent(string? Token)
     /// A value was stored, incremented or touched. A typed watch never has this event: match <see cref="Put{T}"/>.
     /// </summary>
     /// <param name="Key">The key.</param>
-    /// <param name="Value">Null if the watch was requested without values.</param>
+    /// <param name="Value">The new value, or null if the watch was requested without values.</param>
     /// <param name="Revision">The revision of the key after the change.</param>
     /// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
-    /// <param name="Token">Resumes after this event.</param>
+    /// <param name="Token">The token with which a watch resumes after this event.</param>
     public sealed record Put(
         string Key, Value? Value, long Revision, DateTimeOffset? ExpiresAt, string? Token)
         : StoreEvent(Token);

@@ -1,19 +1,22 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Comparisons, and two lists of operations on up to 1,000 keys. If all comparisons hold, the first list is run,
-/// and otherwise the second: in order, at one instant, and all or nothing.
+/// An atomic if-then-else on up to 1,000 keys. If all comparisons hold, the Then operations run, and otherwise the Else
+/// operations. They run in order, at one instant, and all or nothing.
 /// </summary>
 /// <remarks>Each method adds to this object and returns it. Not thread-safe; it may be sent several times.</remarks>
 public sealed class Transaction
 {
     /// <summary>
-    /// Identifies the transaction in all attempts, also after a restart of the process; 1 to 255 printable ASCII
-    /// characters. Null: a new one for each call.
+    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this transaction, even
+    /// after the caller restarts. If null, each call generates one.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
-    /// <summary>From the first attempt to the end, above 0; null: the policy's.</summary>
+    /// <summary>
+    /// The time limit for the call, including retries. It must be positive; null uses
+    /// <see cref="RetryPolicy.Deadline"/>.
+    /// </summary>
     public TimeSpan? Deadline { get; init; }
 
     internal List<(string Key, Condition Condition)> Comparisons { get; private init; } = [];
@@ -30,7 +33,7 @@ public sealed class Transaction
         return this;
     }
 
-    /// <summary>Adds operations for the case that all comparisons hold, or that there are none.</summary>
+    /// <summary>Adds operations that run if all comparisons hold, or if there are no comparisons.</summary>
     public Transaction Then(params IEnumerable<BatchOperation> operations)
     {
         ArgumentNullException.ThrowIfNull(operations);
@@ -38,7 +41,7 @@ public sealed class Transaction
         return this;
     }
 
-    /// <summary>Adds operations for the case that a comparison fails.</summary>
+    /// <summary>Adds operations that run if any comparison fails.</summary>
     public Transaction Else(params IEnumerable<BatchOperation> operations)
     {
         ArgumentNullException.ThrowIfNull(operations);
@@ -58,13 +61,13 @@ public sealed class Transaction
 
 /// <summary>How a transaction ended.</summary>
 /// <param name="Outcome">
-/// Committed if one of the lists was carried out. Otherwise why not, as for one change: unless it is unknown, nothing
-/// was written.
+/// Committed if either branch ran; otherwise the failure, as for a single change. After any failure except Unknown,
+/// nothing was written.
 /// </param>
-/// <param name="Succeeded">All comparisons held, and the first list was carried out.</param>
-/// <param name="Results">One for each operation of the list that was carried out; empty if none was.</param>
+/// <param name="Succeeded">Whether all comparisons held and the Then branch ran.</param>
+/// <param name="Results">One result for each operation of the branch that ran; empty if neither did.</param>
 public sealed record TransactionResult(WriteResult Outcome, bool Succeeded, IReadOnlyList<BatchResult> Results)
 {
-    /// <summary>The operation whose failure is the outcome; null if the outcome is that of no operation.</summary>
+    /// <summary>The operation that made the transaction fail; null if no single operation did.</summary>
     public BatchOperation? Refused { get; init; }
 }

@@ -6,23 +6,27 @@ namespace OrleansKv.Client;
 /// <summary>Reads and changes of up to 1,000 keys at one instant.</summary>
 public static class TransactionCalls
 {
-    /// <summary>Rounds before an update gives up. Each was lost to another client, so the keys make progress.</summary>
+    /// <summary>
+    /// How many times an update is tried before it gives up. Each conflict means that another writer succeeded, so the
+    /// system as a whole makes progress.
+    /// </summary>
     private const int Rounds = 100;
 
     /// <summary>
-    /// The longest pause after each lost round, in lengths of that round. Without pauses, clients on few keys spend the
-    /// keys' time on comparisons that fail. The pauses shrink again, so that a client that has lost often comes first.
+    /// The maximum pause after each successive conflict, as a multiple of the failed attempt's duration. Without
+    /// pauses, contended keys would be kept busy by failing comparisons. The factors shrink again to favor a client
+    /// that has lost often.
     /// </summary>
     private static readonly int[] Pauses = [4, 16, 32, 16, 8];
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Milliseconds after which an update competes without its turn.</summary>
+    /// <summary>How many milliseconds an update queues behind others on the same keys before it runs anyway.</summary>
     private const int Patience = 5000;
 
     /// <summary>
-    /// Once an update has lost a round, those of one client take turns on its keys: they would only defeat each other,
-    /// and some for long. Updates without conflicts never wait here.
+    /// For each client, the queues of updates on contended keys. After a conflict, the client's updates of those keys
+    /// run one at a time, because they could otherwise starve each other. Updates of other keys never wait here.
     /// </summary>
     private static readonly ConditionalWeakTable<IKeyValueClient, Turns<string>> Contended = [];
 
@@ -31,10 +35,12 @@ public static class TransactionCalls
     private static readonly Random Jitter = Random.Shared;
 #pragma warning restore RS0030
 
-    /// <summary>As <see cref="IKeyValueClient.TryTransactAsync"/>, but throws if neither list was run.</summary>
-    /// <returns>Its Succeeded says which one.</returns>
+    /// <summary>
+    /// Runs a transaction like <see cref="IKeyValueClient.TryTransactAsync"/>, but throws unless it commits.
+    /// </summary>
+    /// <returns>The result. Its Succeeded is true if the Then branch ran, and false if the Else branch did.</returns>
     /// <exception cref="KeyValueException">
-    /// An operation failed, it did not commit, or the outcome is unknown: as for one change.
+    /// An operation failed, the transaction did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<TransactionResult> TransactAsync(
         this IKeyValueClient client, Transaction transaction, CancellationToken cancellationToken = default)
@@ -45,8 +51,8 @@ public static class TransactionCalls
         return result;
     }
 
-    /// <summary>Reads keys at one instant: no transaction is seen in part.</summary>
-    /// <returns>In the order of the keys; null for one that is absent.</returns>
+    /// <summary>Reads several keys as a consistent snapshot, which never shows only part of a transaction.</summary>
+    /// <returns>The entries in the order of the keys, with null for each missing key.</returns>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     public static async Task<IReadOnlyList<KeyEntry?>> GetManyAsync(
         this IKeyValueClient client, IEnumerable<string> keys, CancellationToken cancellationToken = default)
@@ -59,16 +65,20 @@ public static class TransactionCalls
             : throw new StoreUnavailableException(OutcomeTable.Describe(read.Outcome).Reason);
     }
 
-    /// <summary>Reads values of one type at one instant: no transaction is seen in part.</summary>
-    /// <returns>In the order of the keys; null for one that is absent.</returns>
+    /// <summary>
+    /// Reads values of one type as a consistent snapshot, which never shows only part of a transaction.
+    /// </summary>
+    /// <returns>The entries in the order of the keys, with null for each missing key.</returns>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     /// <exception cref="System.Text.Json.JsonException">A value is not JSON of this type.</exception>
     public static Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
         this IKeyValueClient client, IEnumerable<string> keys, CancellationToken cancellationToken = default) =>
         GetManyAsync(client, keys, TypedCalls.InfoOf<T>(client), cancellationToken);
 
-    /// <summary>As the other overload, with a JsonTypeInfo.</summary>
-    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    /// <summary>
+    /// Reads values of one type as a consistent snapshot, which never shows only part of a transaction.
+    /// </summary>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static async Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
         this IKeyValueClient client, IEnumerable<string> keys, JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default)
@@ -87,9 +97,10 @@ public static class TransactionCalls
     /// </summary>
     /// <param name="keys">The keys that the function may read. It may also write others.</param>
     /// <param name="update">
-    /// May be called several times, so it must not have side effects. If it throws, nothing is written.
+    /// Computes the changes. May be called several times, so it must not have side effects. If it throws, nothing is
+    /// written.
     /// </param>
-    /// <exception cref="ConditionFailedException">A hundred rounds were lost to other changes.</exception>
+    /// <exception cref="ConditionFailedException">The update conflicted with other changes 100 times.</exception>
     /// <exception cref="OutcomeUnknownException">The changes may have been committed, or may still be.</exception>
     public static Task UpdateManyAsync(
         this IKeyValueClient client, IEnumerable<string> keys, Action<TransactionDraft> update,
@@ -106,10 +117,13 @@ public static class TransactionCalls
     }
 
     /// <summary>
-    /// As the other overload, for a function with a result. By default, a key that is set loses its expiry: see
+    /// Reads keys, lets the function compute changes and a result, and commits the changes atomically. After a
+    /// conflict, it calls the function again. By default, a key that is set loses its expiry: see
     /// <see cref="TransactionDraft.KeepExpiry"/>.
     /// </summary>
-    /// <param name="update">It must not be asynchronous: what it writes after an await would come too late.</param>
+    /// <param name="update">
+    /// Computes the changes. It must be synchronous: a write after an await would miss the commit.
+    /// </param>
     /// <returns>What the function returned in the round that committed.</returns>
     public static Task<T> UpdateManyAsync<T>(
         this IKeyValueClient client, IEnumerable<string> keys, Func<TransactionDraft, T> update,
@@ -159,7 +173,8 @@ public static class TransactionCalls
         }
     }
 
-    /// <param name="took">The round that was lost; it takes longer the more clients compete.</param>
+    /// <summary>Returns a random pause after a conflict.</summary>
+    /// <param name="took">The duration of the failed attempt, which grows with the number of competing clients.</param>
     private static TimeSpan Pause(int round, TimeSpan took)
     {
         var longest = Math.Min((took * Pauses[Math.Min(round, Pauses.Length - 1)]).Ticks, LongestPause.Ticks);

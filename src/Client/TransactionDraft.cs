@@ -3,8 +3,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The keys of one round of UpdateManyAsync, as they were at one instant, with the changes made so far. Valid only
-/// during the call of the function.
+/// The view of the store that UpdateManyAsync passes to its update function: a snapshot of the requested keys, plus the
+/// function's uncommitted changes. It is valid only until the function returns.
 /// </summary>
 public sealed class TransactionDraft
 {
@@ -17,15 +17,17 @@ public sealed class TransactionDraft
     internal TransactionDraft(IKeyValueClient client, Dictionary<string, KeyEntry?> read) =>
         (_client, _read) = (client, read);
 
+    /// <summary>Returns the value of a key, including any change that the update function has made.</summary>
     /// <returns>Null if the key is absent.</returns>
-    /// <exception cref="ArgumentException">The key was neither named in the call nor written.</exception>
+    /// <exception cref="ArgumentException">The key was neither passed to UpdateManyAsync nor written.</exception>
     public Value? GetValue(string key) =>
         _changes.TryGetValue(key, out var change) ? (change as BatchOperation.Set)?.Value
         : _read.TryGetValue(key, out var entry) ? entry?.Value
         : throw NotRead(key);
 
-    /// <returns>The value from its JSON; the type's default if the key is absent.</returns>
-    /// <exception cref="ArgumentException">The key was neither named in the call nor written.</exception>
+    /// <summary>Reads a JSON value, including any change that the update function has made.</summary>
+    /// <returns>The deserialized value, or the type's default if the key is absent.</returns>
+    /// <exception cref="ArgumentException">The key was neither passed to UpdateManyAsync nor written.</exception>
     /// <exception cref="System.Text.Json.JsonException">The value is not JSON of this type.</exception>
     public T? Get<T>(string key) => Get(key, TypedCalls.InfoOf<T>(_client));
 
@@ -33,12 +35,17 @@ public sealed class TransactionDraft
     public T? Get<T>(string key, JsonTypeInfo<T> type) =>
         GetValue(key) is { } value ? TypedCalls.Decode(key, value, type) : default;
 
-    /// <param name="timeToLive">Null: the key becomes permanent, unless you call <see cref="KeepExpiry"/>.</param>
+    /// <summary>Stores a value with its media type when the transaction commits.</summary>
+    /// <param name="timeToLive">
+    /// The time until the key expires. If null, the key becomes permanent, unless you call <see cref="KeepExpiry"/>.
+    /// </param>
     public void SetValue(string key, Value value, TimeSpan? timeToLive = null) =>
         Add(new BatchOperation.Set(key, value, new() { TimeToLive = timeToLive }));
 
     /// <summary>Stores a value as JSON.</summary>
-    /// <param name="timeToLive">Null: the key becomes permanent, unless you call <see cref="KeepExpiry"/>.</param>
+    /// <param name="timeToLive">
+    /// The time until the key expires. If null, the key becomes permanent, unless you call <see cref="KeepExpiry"/>.
+    /// </param>
     public void Set<T>(string key, T value, TimeSpan? timeToLive = null) =>
         Set(key, value, TypedCalls.InfoOf<T>(_client), timeToLive);
 
@@ -47,10 +54,10 @@ public sealed class TransactionDraft
         SetValue(key, TypedCalls.Encode(key, value, type), timeToLive);
 
     /// <summary>
-    /// Lets a key keep its time of expiry, or its lack of one, when this function sets it, before or after this call.
-    /// The time to live of that set then applies only if the key was absent.
+    /// Preserves a key's current expiry, or its lack of one, when the update function sets the key. Call it before or
+    /// after the set. The set's time to live then applies only if the key was absent.
     /// </summary>
-    /// <exception cref="ArgumentException">The key was not named in the call.</exception>
+    /// <exception cref="ArgumentException">The key was not passed to UpdateManyAsync.</exception>
     public void KeepExpiry(string key)
     {
         ThrowIfEnded();
@@ -61,6 +68,7 @@ public sealed class TransactionDraft
     /// <summary>Deletes the key, if it exists.</summary>
     public void Delete(string key) => Add(new BatchOperation.Delete(key));
 
+    /// <summary>Stops accepting changes, and builds the transaction to commit.</summary>
     /// <returns>The changes, on condition that no key that was read has changed; null if there are none.</returns>
     internal Transaction? End()
     {
@@ -75,7 +83,10 @@ public sealed class TransactionDraft
     private static ArgumentException NotRead(string key) =>
         new($"The key {key} was not read: name it among the keys of the call.", nameof(key));
 
-    /// <summary>The change as it is sent. Its bytes are copied: a grain may reuse them after its turn.</summary>
+    /// <summary>
+    /// Returns a change ready to send, with any preserved expiry. Its bytes are copied, because a calling grain may
+    /// reuse its buffer after its turn.
+    /// </summary>
     private BatchOperation Final(BatchOperation change)
     {
         if (change is not BatchOperation.Set(var key, var value, var options)) return change;

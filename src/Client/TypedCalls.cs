@@ -29,7 +29,7 @@ public static class TypedCalls
         GetAsync(client, key, InfoOf<T>(client), cancellationToken);
 
     /// <inheritdoc cref="GetAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="type">How the value is read; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static async Task<T?> GetAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default) =>
@@ -46,7 +46,7 @@ public static class TypedCalls
         FindAsync(client, key, InfoOf<T>(client), cancellationToken);
 
     /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="type">How the value is read; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static async Task<Entry<T>?> FindAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default)
@@ -63,8 +63,8 @@ public static class TypedCalls
     /// Stores the value as JSON. In strings inside the value, System.Text.Json writes U+FFFD in place of an unpaired
     /// surrogate; a value that is itself such a string is rejected.
     /// </summary>
-    /// <returns>The revision.</returns>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <returns>The new revision of the key.</returns>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [OverloadResolutionPriority(1)] // new() means options
     public static Task<long> SetAsync<T>(
@@ -81,7 +81,7 @@ public static class TypedCalls
     /// <summary>Compare and set: stores only if the key is at this revision.</summary>
     /// <returns>The new revision.</returns>
     /// <exception cref="ConditionFailedException">The key is at another revision, or absent.</exception>
-    /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     public static Task<long> SetAsync<T>(
         this IKeyValueClient client, string key, T value, long ifRevision,
@@ -89,7 +89,7 @@ public static class TypedCalls
         SetAsync(client, key, value, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     /// <inheritdoc cref="SetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
-    /// <param name="type">How the value is written; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static async Task<long> SetAsync<T>(
         this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, WriteOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -107,7 +107,7 @@ public static class TypedCalls
         this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         SetAsync(client, key, value, type, options: null, cancellationToken);
 
-    /// <summary>Stores the value as JSON, and returns the outcome instead of throwing for it.</summary>
+    /// <summary>Stores the value as JSON. A failed write is returned as a result instead of thrown.</summary>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [OverloadResolutionPriority(1)] // new() means options
     public static Task<WriteResult> TrySetAsync<T>(
@@ -122,7 +122,7 @@ public static class TypedCalls
         TrySetAsync(client, key, value, options: null, cancellationToken);
 
     /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
-    /// <param name="type">How the value is written; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static Task<WriteResult> TrySetAsync<T>(
         this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, WriteOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -153,7 +153,9 @@ public static class TypedCalls
         return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
     }
 
-    /// <summary>As JsonSerializer does: from the first call on, options do not change, and have a resolver.</summary>
+    /// <summary>
+    /// Makes the options read-only and supplies a missing resolver, as JsonSerializer does on first use.
+    /// </summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Only where reflection is enabled.")]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Only where reflection is enabled.")]
     private static void Complete(JsonSerializerOptions options) => options.MakeReadOnly(populateMissingResolver: true);
@@ -171,7 +173,7 @@ public static class TypedCalls
         }
     }
 
-    /// <summary>For values that anyone may have stored: one of another type is reported, not thrown.</summary>
+    /// <summary>Decodes a value that may be of any type, and returns an error message instead of throwing.</summary>
     internal static (T? Value, string? Error) TryDecode<T>(Value stored, JsonTypeInfo<T> type)
     {
         string reason;

@@ -16,7 +16,7 @@ public static class TypedStreams
         ListAsync(client, prefix, TypedCalls.InfoOf<T>(client), cancellationToken);
 
     /// <inheritdoc cref="ListAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static IAsyncEnumerable<KeyEntry<T>> ListAsync<T>(
         this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
@@ -41,7 +41,7 @@ public static class TypedStreams
         WatchAsync(client, prefix, TypedCalls.InfoOf<T>(client), options, cancellationToken);
 
     /// <inheritdoc cref="WatchAsync{T}(IKeyValueClient, string, WatchOptions?, CancellationToken)"/>
-    /// <param name="type">How the values are read; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
         this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, WatchOptions? options = null,
         CancellationToken cancellationToken = default)

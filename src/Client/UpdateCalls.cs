@@ -4,11 +4,12 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
 
-/// <summary>Read, compute, compare and set, repeated until no other change comes in between.</summary>
+/// <summary>Read-modify-write of one key, by a compare-and-set that is repeated after each conflict.</summary>
 public static class UpdateCalls
 {
     /// <summary>
-    /// Rounds before the loop gives up. Each was lost to a change of another client, so the key makes progress.
+    /// How many times an update is tried before it gives up. Each conflict means that another writer succeeded, so the
+    /// system as a whole makes progress.
     /// </summary>
     private const int Rounds = 100;
 
@@ -21,12 +22,12 @@ public static class UpdateCalls
     /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler.
     /// </param>
     /// <param name="options">
-    /// Prefer <see cref="UpdateOptions"/>. Of these, the condition and the idempotency key are ignored, with a warning
-    /// in the log.
+    /// The time to live and the deadline. A condition or idempotency key is ignored, with a warning in the log. Prefer
+    /// the overload with <see cref="UpdateOptions"/>.
     /// </param>
     /// <returns>The value that was stored, with its revision.</returns>
     /// <exception cref="ConditionFailedException">
-    /// The condition of the UpdateOptions does not hold, or a hundred rounds were lost to other changes.
+    /// The condition of the UpdateOptions does not hold, or the update conflicted with other changes 100 times.
     /// </exception>
     /// <exception cref="OutcomeUnknownException">
     /// The value may have been stored, or may still be. A second call may apply the function twice.
@@ -39,7 +40,7 @@ public static class UpdateCalls
         UpdateAsync(client, key, update, TypedCalls.InfoOf<T>(client), options, cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
-    /// <param name="type">How the value is read and written; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type,
         WriteOptions? options = null, CancellationToken cancellationToken = default) =>
@@ -60,7 +61,7 @@ public static class UpdateCalls
         UpdateAsync(client, key, update, TypedCalls.InfoOf<T>(client), options, cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
-    /// <param name="type">How the value is read and written; in place of the client's own options.</param>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     /// <param name="options">The condition, the expiry and the deadline.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
     public static Task<Entry<T>> UpdateAsync<T>(
@@ -77,7 +78,10 @@ public static class UpdateCalls
     internal static TimeSpan DeadlineOf(IKeyValueClient client) =>
         (client as IChangeClient)?.Deadline ?? new RetryPolicy().Deadline;
 
-    /// <summary>Replaces a node's advice to retry an unknown outcome, which does not hold for an update.</summary>
+    /// <summary>
+    /// Replaces the node's advice to retry after an unknown outcome. Repeating an update could apply its function
+    /// twice.
+    /// </summary>
     internal static WriteResult WithAdvice(WriteResult result)
     {
         if (result is not WriteResult.Unknown unknown) return result;
@@ -104,7 +108,7 @@ public static class UpdateCalls
         for (var round = 0; round < Rounds; round++)
         {
             var found = (await client.TryGetAsync(key, read, cancellation).ConfigureAwait(false)).OrThrow();
-            // The write demands this very state, so the condition still holds if it commits.
+            // The write requires the key to be as it was read, so the caller's condition still holds if it commits.
             if (!given.Condition.HoldsFor(found?.Value, found?.Revision ?? 0))
                 throw new ConditionFailedException(key, found?.Revision);
             var change = given with { Condition = found is null ? Condition.Absent : Condition.At(found.Revision) };

@@ -25,6 +25,9 @@ public sealed record UpdateOptions
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>The deadline of each read and each write of the update, above 0; null: the policy's.</summary>
+    /// <summary>
+    /// The time limit for each read and each write of the update. It must be positive; null uses
+    /// <see cref="RetryPolicy.Deadline"/>.
+    /// </summary>
     public TimeSpan? Deadline { get; init; }
 }

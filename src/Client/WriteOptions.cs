@@ -18,18 +18,23 @@ public sealed record WriteOptions
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>Instead of a time to live: the exact time, whenever the request arrives.</summary>
+    /// <summary>
+    /// An absolute expiry time. Unlike a time to live, it does not depend on when the request arrives.
+    /// </summary>
     internal DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>
-    /// Identifies this change in all attempts, also after a restart of the process; 1 to 255 printable ASCII
-    /// characters. Null: a new one.
+    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this change, even after
+    /// the caller restarts. If null, each call generates one.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
-    /// <summary>From the first attempt to the end, above 0; null: the policy's.</summary>
+    /// <summary>
+    /// The time limit for the call, including retries. It must be positive; null uses
+    /// <see cref="RetryPolicy.Deadline"/>.
+    /// </summary>
     public TimeSpan? Deadline { get; init; }
 
-    /// <summary>Only if the key is at this revision: compare and set.</summary>
+    /// <summary>Returns options that apply a change only if the key is at this revision (compare-and-set).</summary>
     public static WriteOptions IfRevision(long revision) => new() { Condition = Condition.At(revision) };
 }

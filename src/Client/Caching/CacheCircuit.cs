@@ -4,16 +4,21 @@ using Polly.CircuitBreaker;
 namespace OrleansKv.Client.Caching;
 
 /// <summary>
-/// Spares callers the wait for a store that is down: after failures, calls fail immediately for a while; then one
-/// call tries the store again.
+/// The cache's circuit breaker. After repeated failures, calls fail immediately for a while instead of waiting for a
+/// store that is down. Then one call tries the store again.
 /// </summary>
 /// <remarks>Other calls have no circuit breaker: a cache must fail fast, but a writer wants its retries.</remarks>
 internal sealed class CacheCircuit
 {
-    /// <summary>The breaker's minimum. A single failure may concern one key or one slow moment.</summary>
+    /// <summary>
+    /// The fewest calls in a sampling window that can open the circuit, and the lowest number that the breaker allows.
+    /// A single failure may be due to one key or one slow moment.
+    /// </summary>
     private const int Calls = 2;
 
-    /// <summary>More than half, so that one failure beside one success is not enough.</summary>
+    /// <summary>
+    /// The failure ratio that opens the circuit. It is above half, so one failure in two calls does not.
+    /// </summary>
     private const double FailedShare = 0.51;
 
     /// <summary>The shortest sampling window that the breaker allows.</summary>
@@ -55,7 +60,9 @@ internal sealed class CacheCircuit
         }
     }
 
-    /// <summary>A rejected request and a failed condition are answers, not outages.</summary>
+    /// <summary>
+    /// Whether an error counts toward opening the circuit. A rejected request or failed condition does not.
+    /// </summary>
     private static bool IsOutage(KeyValueException e) =>
         e is StoreUnavailableException or ChangeNotAppliedException or OutcomeUnknownException;
 }

@@ -5,12 +5,13 @@ using System.Text;
 namespace OrleansKv.Client.Caching;
 
 /// <summary>
-/// The names of cached entries in the store. Callers build cache keys from URLs and queries, and cut them anywhere, so
-/// every string needs a name of its own. Clients of all versions must agree on these names.
+/// Maps cache keys to names, the keys of their entries in the store. Callers build cache keys from URLs and queries and
+/// may truncate them mid-character, so any string must map to a distinct, valid name. All client versions must use the
+/// same mapping.
 /// </summary>
 /// <remarks>
-/// A name is the prefix and the key. If that is longer than any key of the store, it is cut. If the store cannot take
-/// it for another reason, such as the lower limit of an application, it is hashed.
+/// A name is normally the prefix plus the cache key. If that exceeds the store's key limit, it is truncated and a hash
+/// is appended. If it is invalid for another reason, such as an application's lower limit, a short hashed form is used.
 /// </remarks>
 internal sealed class CacheKeys(string prefix)
 {
@@ -19,15 +20,17 @@ internal sealed class CacheKeys(string prefix)
     private const int HashDigits = 64;
     private const int LongestCharacter = 4;
 
-    /// <summary>What a hashed name shows of its key, in characters: a hint for those who list the entries.</summary>
+    /// <summary>
+    /// How many characters of a cache key stay readable in its hashed name, for people who list entries.
+    /// </summary>
     private const int Hint = 48;
 
     /// <summary>The length of the shortest name that the store has refused as too long.</summary>
     private volatile int _refusedBytes = int.MaxValue;
 
     /// <summary>
-    /// Calls the store with the name of a key. Only the store knows its limit: the client may be an application's,
-    /// also behind a wrapper.
+    /// Runs a call with the store key for a cache key, and repeats it with a hashed key if the first is too long. The
+    /// limit is not known in advance, because the client, even a wrapped one, may be scoped to an application.
     /// </summary>
     public async Task<T> CallAsync<T>(string key, Func<string, Task<T>> call)
     {
@@ -47,10 +50,11 @@ internal sealed class CacheKeys(string prefix)
         return await call(Hashed(key)).ConfigureAwait(false);
     }
 
-    /// <returns>Null if the text must be hashed.</returns>
+    /// <returns>The store key for the text, truncated if necessary; null if the hashed form must be used.</returns>
     private static string? NameOf(string text)
     {
-        // A key that looks like the name of another one gets the same treatment, so that it cannot name that entry.
+        // A key that already looks hashed or truncated is hashed or truncated too, so that it cannot collide with the
+        // name of another key.
         if (!Key.TryCreate(text, out _, out var error) && error != KeyError.TooLong) return null;
         if (error == KeyError.None && EndsWithHash(text, HashedMark)) return null;
         if (error == KeyError.None && !IsCut(text)) return text;

@@ -18,7 +18,7 @@ internal readonly record struct CacheLifetime(TimeSpan? Sliding, DateTimeOffset?
     private const string SlidingName = "sliding";
     private const string AbsoluteName = "absolute";
 
-    /// <summary>Shorter than the store accepts: such an entry would have expired on arrival.</summary>
+    /// <summary>The shortest time to live that the store accepts. Shorter lifetimes are raised to this.</summary>
     private static readonly TimeSpan MinLifetime = TimeSpan.FromMilliseconds(1);
 
     public string ContentType
@@ -50,7 +50,7 @@ internal readonly record struct CacheLifetime(TimeSpan? Sliding, DateTimeOffset?
     public static CacheLifetime Parse(string contentType) =>
         new(TimeOf(contentType), DateOf(contentType));
 
-    /// <summary>The time from an access at this time to the expiry; null: never expires.</summary>
+    /// <summary>Returns the time to live of an entry that is accessed now, or null if it never expires.</summary>
     public TimeSpan? LeftAt(DateTimeOffset now)
     {
         var left = Absolute - now;

@@ -13,7 +13,9 @@ namespace OrleansKv.Client.Caching;
 /// <exception cref="KeyValueException">The store did not complete the call within the deadline.</exception>
 public sealed class OrleansKvCache : IBufferDistributedCache
 {
-    /// <summary>A smaller difference from the store's clock is not worth a second write.</summary>
+    /// <summary>
+    /// The largest clock difference from the store at which an entry's absolute expiry is not corrected.
+    /// </summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1);
 
     private readonly IKeyValueClient _client;
@@ -22,9 +24,10 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     private readonly CacheCircuit _circuit;
     private readonly CacheKeys _keys;
 
-    /// <param name="client">The store; the cache's deadline replaces the client's.</param>
-    /// <param name="options">Read once.</param>
-    /// <param name="time">Turns a date of expiration into a lifetime, and times the circuit breaker.</param>
+    /// <summary>Creates a cache that keeps its entries in the store.</summary>
+    /// <param name="client">The client of the store. The cache's deadline replaces the client's.</param>
+    /// <param name="options">The cache's options. Do not modify them after this call.</param>
+    /// <param name="time">The clock that converts expiration dates to lifetimes, and times the circuit breaker.</param>
     /// <exception cref="ArgumentException">The options are not valid; the message says why.</exception>
     public OrleansKvCache(IKeyValueClient client, IOptions<OrleansKvCacheOptions> options, TimeProvider time)
         : this(client, options, time, circuitTime: time)
@@ -102,7 +105,10 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
 #pragma warning restore RS0030
 
-    /// <summary>Creates the cache of a host. A fake clock of the application must not keep the circuit open.</summary>
+    /// <summary>
+    /// Creates the cache from a host's services. The circuit breaker uses real time, because an application's fake
+    /// clock could keep it open forever.
+    /// </summary>
     internal static OrleansKvCache Create(
         IServiceProvider services, IKeyValueClient client, IOptions<OrleansKvCacheOptions> options) =>
         new(client, options, services.GetService<TimeProvider>() ?? RealClock.Time, circuitTime: RealClock.Time);
@@ -126,8 +132,8 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     }
 
     /// <summary>
-    /// Only at this revision: an entry that was set in the meantime has its own lifetime. The value that was read
-    /// is valid whether or not it is extended, so the result does not matter.
+    /// Extends a sliding entry, unless it was overwritten after the read and so has a new lifetime. The result is
+    /// ignored, because the value that was read is valid either way.
     /// </summary>
     private Task ExtendAsync(string key, TimeSpan? left, long revision, CancellationToken token) =>
         _client.TryTouchAsync(
@@ -161,8 +167,9 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     }
 
     /// <summary>
-    /// Rewrites a sliding entry if its absolute end came from a wrong clock, because readers compare that end with the
-    /// store's time. Only a read reports that time. The entry is stored already, so a failure here is not an error.
+    /// Rewrites the absolute expiry of a sliding entry if this machine's clock differs from the store's, because
+    /// readers compare that expiry with the store's time. It takes a read to learn that time. The entry is already
+    /// stored, so a failed result is ignored.
     /// </summary>
     private async Task CorrectEndAsync(string name, Value stored, CacheLifetime lifetime, CancellationToken token)
     {
@@ -179,7 +186,8 @@ public sealed class OrleansKvCache : IBufferDistributedCache
         await _client.TrySetAsync(name, new(stored.Bytes, corrected.ContentType), options, token).ConfigureAwait(false);
     }
 
-    /// <param name="call">Gets the name of the entry in the store.</param>
+    /// <summary>Runs a call for a cache key through the circuit breaker.</summary>
+    /// <param name="call">The call, which receives the entry's key in the store.</param>
     private Task<T> CallAsync<T>(string key, Func<string, CancellationToken, Task<T>> call, CancellationToken token)
     {
         ArgumentNullException.ThrowIfNull(key);

@@ -33,7 +33,8 @@ public sealed class OrleansKvCacheOptions
 
     /// <summary>
     /// How long calls fail immediately while the store is unavailable, before one call tries it again; 0.5 s to 1 h.
-    /// Default 2 s. The circuit opens when two calls, and at least half of all, have failed within three deadlines.
+    /// Default 2 s. The circuit opens when at least two calls, and at least 51% of all calls, have failed within three
+    /// times the <see cref="Deadline"/>.
     /// </summary>
     [OptionRange(0.5, 3600, "seconds")]
     public TimeSpan BreakDuration { get; set; } = TimeSpan.FromSeconds(2);
@@ -48,7 +49,7 @@ public sealed class OrleansKvCacheOptions
 [OptionsValidator]
 internal sealed partial class OrleansKvCacheOptionsValidator : IValidateOptions<OrleansKvCacheOptions>;
 
-/// <summary>Text that is valid at the beginning of keys, and leaves room for the rest.</summary>
+/// <summary>Validates that a prefix can begin a key, and leaves room for the rest of the key.</summary>
 internal sealed class KeyPrefixAttribute : ValidationAttribute
 {
     private const int LongestBytes = 512;

@@ -6,7 +6,7 @@ using OrleansKv.Client.Caching;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers the cache on the store.</summary>
+/// <summary>Registers a distributed cache that keeps its entries in the store.</summary>
 public static class OrleansKvCacheServices
 {
     /// <summary>
@@ -24,7 +24,8 @@ public static class OrleansKvCacheServices
     /// <inheritdoc cref="AddOrleansKvDistributedCache(IServiceCollection, Action{OrleansKvCacheOptions}?)"/>
     /// <param name="services">The program's services.</param>
     /// <param name="section">
-    /// A section with the names of <see cref="OrleansKvCacheOptions"/>; an unknown name fails the start.
+    /// A configuration section with the properties of <see cref="OrleansKvCacheOptions"/>. An unknown name makes the
+    /// host fail at startup.
     /// </param>
     public static IServiceCollection AddOrleansKvDistributedCache(
         this IServiceCollection services, IConfiguration section)

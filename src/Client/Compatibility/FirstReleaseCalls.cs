@@ -5,7 +5,10 @@ using System.Text.Json.Serialization.Metadata;
 #pragma warning disable CS1591 // Each call is documented at the method that it calls.
 namespace OrleansKv.Client;
 
-/// <summary>The calls of the first release, whose last parameter was named <c>cancellation</c>.</summary>
+/// <summary>
+/// Overloads that keep code for the first release compiling. In that release, the last parameter was named
+/// <c>cancellation</c>.
+/// </summary>
 /// <remarks>
 /// Only a call that names this argument gets here: the parameter is required, and the compiler prefers a parameter
 /// by value to one with <c>in</c>. New calls need no counterpart.

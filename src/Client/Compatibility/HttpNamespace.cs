@@ -1,7 +1,7 @@
 namespace OrleansKv.Client.Http;
 
 /// <summary>
-/// Programs of the first release import this namespace for <see cref="HttpKeyValueClient"/>, and a namespace exists
-/// only while it has a type.
+/// A placeholder type. Programs of the first release import this namespace for <see cref="HttpKeyValueClient"/>, and a
+/// namespace exists only while it has a type.
 /// </summary>
 internal static class HttpNamespace;

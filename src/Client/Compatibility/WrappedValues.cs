@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Up to 0.6, a typed call stored a <see cref="Value"/> as the JSON of its two properties. A typed read of a Value
-/// still returns what such a call was given.
+/// Unwraps values written by versions up to 0.6, whose typed calls serialized a <see cref="Value"/> as JSON with its
+/// two properties. A typed read thus still returns the original Value.
 /// </summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,

@@ -15,8 +15,9 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     private readonly NodePool _pool;
     private readonly OrleansKvHttpOptions _options;
 
-    /// <param name="options">Read once; later changes have no effect.</param>
-    /// <param name="logger">Null: nothing is logged.</param>
+    /// <summary>Creates a client. It does not connect until the first call.</summary>
+    /// <param name="options">The node addresses and other options. Do not modify them after this call.</param>
+    /// <param name="logger">The logger, or null to log nothing.</param>
     /// <param name="time">The clock of deadlines and retries, which must keep running; null: the system's.</param>
     /// <exception cref="ArgumentException">The options are not valid; the message says why.</exception>
     public HttpKeyValueClient(
@@ -171,7 +172,9 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     /// <summary>Closes the connections; operations in progress fail.</summary>
     public void Dispose() => _pool.Dispose();
 
-    /// <summary>Makes a read that takes a majority and that every token allows: that of the history policies.</summary>
+    /// <summary>
+    /// Checks that a majority answers, by reading the history policies, which every access token may read.
+    /// </summary>
     /// <exception cref="KeyValueException">No majority answered in time, or the token is not valid.</exception>
     internal async Task ProbeMajorityAsync(TimeSpan deadline, CancellationToken cancellation)
     {

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Client;
 
-/// <summary>A watch of the client over HTTP: the steps of a <see cref="WatchLoop"/> as events.</summary>
+/// <summary>Runs a watch over HTTP, and converts the steps of its <see cref="WatchLoop"/> to store events.</summary>
 internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions options)
 {
     private const string Name = "watch";
@@ -24,7 +24,7 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
                 yield return found;
     }
 
-    /// <returns>Null for what is not an event of the store.</returns>
+    /// <returns>The event to deliver for this step, or null if there is none.</returns>
     private StoreEvent? EventOf(WatchStep step)
     {
         if (_outage.Note(step) is { } reasons) pool.Logger.WatchCannotConnect(prefix, reasons);
@@ -55,13 +55,15 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
     }
 }
 
-/// <summary>Whether a node serves a watch, on either transport.</summary>
+/// <summary>Tracks whether a watch is connected, and creates its Disconnected and Reconnected events.</summary>
 internal sealed class WatchConnection(WatchOptions options)
 {
     private bool _isLost;
 
-    /// <param name="failure">Null: a node has answered.</param>
-    /// <returns>Null if nothing has changed, or the caller did not ask for these events.</returns>
+    /// <param name="failure">Why the connection failed, or null if a node has answered.</param>
+    /// <returns>
+    /// The event to deliver; null if nothing has changed, or the caller did not ask for these events.
+    /// </returns>
     public StoreEvent? Note(string? failure)
     {
         if (!options.ReportConnection || _isLost == (failure is not null)) return null;
@@ -70,10 +72,12 @@ internal sealed class WatchConnection(WatchOptions options)
     }
 }
 
-/// <summary>A server-sent event as an event of the watch.</summary>
+/// <summary>Converts server-sent events to store events.</summary>
 internal static class EventParser
 {
-    /// <returns>Null for a type that this client does not know; it is not a change of a key.</returns>
+    /// <returns>
+    /// The event, or null for a type that this client does not know. Such types never report key changes.
+    /// </returns>
     public static StoreEvent? Parse(string kind, JsonElement data, string? token) => kind switch
     {
         "ready" => new StoreEvent.Ready(token),

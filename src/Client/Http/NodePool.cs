@@ -4,8 +4,8 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The nodes and which of them is tried first: for a change the owner of its key, if that is known; otherwise a random
-/// one at the start, then the one that answered last.
+/// Sends the HTTP client's requests, and decides which node to try first. A change goes to its key's owner, if known.
+/// Other requests start at a random node, and stay there until they have to fail over.
 /// </summary>
 internal sealed class NodePool : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class NodePool : IDisposable
     private readonly Func<Server, bool>? _isLost;
     private readonly Lock _gate = new();
 
-    /// <summary>Null if the client keeps to the given addresses.</summary>
+    /// <summary>Discovers the cluster's nodes. Null if the client uses only the configured addresses.</summary>
     private readonly NodeDirectory? _directory;
 
     private volatile Server[] _servers;
@@ -76,7 +76,8 @@ internal sealed class NodePool : IDisposable
             .ConfigureAwait(false);
         if (ended is RetryResult<KvReply>.Unknown(var reason)) Logger.OutcomeUnknown(name, reason);
         if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) return ended;
-        // A request that meets the last moment of a stopping node would have an unknown outcome.
+        // The node closed the connection, so it may be stopping. Switch nodes now, because a change that is interrupted
+        // by the shutdown would have an unknown outcome.
         _directory?.Failed(reply.Server);
         Leave(reply.Server);
         return ended;
@@ -93,7 +94,7 @@ internal sealed class NodePool : IDisposable
                 MoveTo(next);
     }
 
-    /// <summary>A node has answered: the client learns the others from now on.</summary>
+    /// <summary>Starts discovering the other nodes, if that is enabled. Called whenever a node has answered.</summary>
     public void Follow()
     {
         if (_directory?.Start() == true) _ = _directory.RefreshAsync();
@@ -130,14 +131,20 @@ internal sealed class NodePool : IDisposable
         lock (_gate) MoveTo(answered);
     }
 
-    /// <summary>Rotates the list and keeps its order, so that a lost node's load is spread over the others.</summary>
+    /// <summary>
+    /// Rotates the list so that this server is first. Each client keeps its own random order, so a lost node's load is
+    /// spread over the others.
+    /// </summary>
     private void MoveTo(Server server)
     {
         var at = Array.IndexOf(_servers, server);
         if (at > 0) _servers = [.. _servers[at..], .. _servers[..at]];
     }
 
-    /// <summary>The client stays with its node while that serves. Given addresses are never dropped.</summary>
+    /// <summary>
+    /// Merges discovered nodes into the server list. The current node stays first while it is in service, and
+    /// configured addresses are never dropped.
+    /// </summary>
     private void Update(KnownNodes view)
     {
         Server[] before, learned = [.. view.Known.Except(_given)];

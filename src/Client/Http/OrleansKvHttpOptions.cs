@@ -48,8 +48,8 @@ public sealed class OrleansKvHttpOptions
     public RetryPolicy Retry { get; set; } = new();
 
     /// <summary>
-    /// For typed calls without a JsonTypeInfo. Default: the framework's web defaults, to which converters can be added.
-    /// A trimmed program must set options with a JsonSerializerContext as resolver.
+    /// The serializer options for typed calls without a JsonTypeInfo. Default: the framework's web defaults, to which
+    /// converters can be added. A trimmed program must set options with a JsonSerializerContext as resolver.
     /// </summary>
     public JsonSerializerOptions Json
     {
@@ -71,8 +71,8 @@ public sealed class OrleansKvHttpOptions
     public string? CaFile { get; set; }
 
     /// <summary>
-    /// The token that the nodes ask for. Keep it out of source code, for example in a secret of the configuration. It
-    /// is sent over TLS only, so all nodes need an https URL.
+    /// The access token for nodes that require one. Keep it out of source code, for example in a configuration secret.
+    /// It is sent over TLS only, so all nodes need an https URL.
     /// </summary>
     [TokenOverTls]
     public string? Token { get; set; }
@@ -91,10 +91,12 @@ public sealed class OrleansKvHttpOptions
     /// </summary>
     public Func<HttpMessageHandler>? CreateHandler { get; set; }
 
-    /// <summary>In place of the CA file and the token: the command line may also have a certificate.</summary>
+    /// <summary>
+    /// Credentials that replace the CA file and token options. Set by kv, which may also have a certificate.
+    /// </summary>
     internal Access? Access { get; init; }
 
-    /// <summary>A status that the command line has saved: its nodes are asked if no given one answers.</summary>
+    /// <summary>A cluster status that kv saved earlier. Its nodes are tried if no configured address answers.</summary>
     internal ClusterStatus? Recalled { get; init; }
 
     // Without reflection, these options resolve no type, and the first typed call says so.
@@ -107,7 +109,7 @@ public sealed class OrleansKvHttpOptions
 [OptionsValidator]
 internal sealed partial class OrleansKvHttpOptionsValidator : IValidateOptions<OrleansKvHttpOptions>;
 
-/// <summary>At least one node, each a valid address, without duplicates.</summary>
+/// <summary>Validates that a list has at least one node address, and that all are well formed and distinct.</summary>
 internal sealed class NodeAddressesAttribute : ValidationAttribute
 {
     protected override ValidationResult? IsValid(object? value, ValidationContext validationContext)
@@ -125,7 +127,7 @@ internal sealed class NodeAddressesAttribute : ValidationAttribute
     }
 }
 
-/// <summary>Null, or the name of an application.</summary>
+/// <summary>Validates that a value is null or a valid application name.</summary>
 internal sealed class ApplicationNameAttribute : ValidationAttribute
 {
     protected override ValidationResult? IsValid(object? value, ValidationContext validationContext) =>
@@ -134,7 +136,10 @@ internal sealed class ApplicationNameAttribute : ValidationAttribute
             : null;
 }
 
-/// <summary>A token is a header value, and it is sent over TLS only.</summary>
+/// <summary>
+/// Validates the Token and TokenFile options: only one may be set, a token must be valid in a header, and all nodes
+/// must use TLS.
+/// </summary>
 internal sealed class TokenOverTlsAttribute : ValidationAttribute
 {
     protected override ValidationResult? IsValid(object? value, ValidationContext validationContext)

@@ -25,9 +25,9 @@ public static class OrleansKvHttpServices
     /// <inheritdoc cref="AddOrleansKvHttp(IServiceCollection, Action{OrleansKvHttpOptions})"/>
     /// <param name="services">The program's services.</param>
     /// <param name="section">
-    /// A section with the names of <see cref="OrleansKvHttpOptions"/>, such as "Nodes" and "Retry:Deadline", except
-    /// Json and CreateHandler; an unknown name fails the start. A section inside it that has "Nodes" is that of another
-    /// client.
+    /// A configuration section with the properties of <see cref="OrleansKvHttpOptions"/>, such as "Nodes" and
+    /// "Retry:Deadline", except Json and CreateHandler. An unknown name makes the host fail at startup. A subsection
+    /// with its own "Nodes" configures another client, and is skipped.
     /// </param>
     public static IServiceCollection AddOrleansKvHttp(
         this IServiceCollection services, IConfiguration section)
@@ -52,7 +52,8 @@ public static class OrleansKvHttpServices
     /// <param name="services">The program's services.</param>
     /// <param name="name">The name of the client.</param>
     /// <param name="section">
-    /// A section with the names of <see cref="OrleansKvHttpOptions"/>; an unknown name fails the start.
+    /// A configuration section with the properties of <see cref="OrleansKvHttpOptions"/>. An unknown name makes the
+    /// host fail at startup.
     /// </param>
     public static IServiceCollection AddKeyedOrleansKvHttp(
         this IServiceCollection services, string name, IConfiguration section)
@@ -145,6 +146,8 @@ internal sealed class HttpSettings
         options.PreferOwner = settings.PreferOwner ?? options.PreferOwner;
     }
 
-    /// <summary>The section of a named client may be inside that of the client without a name.</summary>
+    /// <summary>
+    /// Whether a subsection configures a named client, which may be nested in the default client's section.
+    /// </summary>
     private static bool IsClient(IConfigurationSection section) => section.GetSection(nameof(Nodes)).Exists();
 }

@@ -17,7 +17,7 @@ internal sealed class HostLog(IConfigurationProvider provider, ILogger? ofClient
 {
     private const string Category = "OrleansKv.Client.Settings";
 
-    /// <summary>A program may never build a host.</summary>
+    /// <summary>The most log messages buffered until there is a logger. A program may never build a host.</summary>
     private const int MaxWaiting = 100;
 
     private readonly Lock _gate = new();
@@ -45,7 +45,9 @@ internal sealed class HostLog(IConfigurationProvider provider, ILogger? ofClient
         }
     }
 
-    /// <summary>The builder of a host disposes its listener, which ends this subscription.</summary>
+    /// <summary>
+    /// Subscribes to a host builder's events. The subscription ends when the builder disposes its listener.
+    /// </summary>
     public void OnNext(DiagnosticListener value)
     {
         if (value.Name == "Microsoft.Extensions.Hosting") value.Subscribe(this);

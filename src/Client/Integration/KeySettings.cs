@@ -11,7 +11,7 @@ internal sealed class KeySettings
 {
     private readonly Dictionary<string, string?> _settings = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <param name="section">See <see cref="SectionOf"/>.</param>
+    /// <param name="section">The configuration path of the key, from <see cref="SectionOf"/>.</param>
     public KeySettings(string section, Value value)
     {
         (Value, Depth) = (value, section.Length == 0 ? 0 : section.Count(':') + 1);
@@ -25,7 +25,9 @@ internal sealed class KeySettings
 
     public Value Value { get; }
 
-    /// <summary>The number of sections that the key names: the deeper key overrides.</summary>
+    /// <summary>
+    /// The number of segments in the key's configuration path. If two keys set a setting, the deeper wins.
+    /// </summary>
     public int Depth { get; }
 
     public IReadOnlyDictionary<string, string?> Settings => _settings;
@@ -33,11 +35,14 @@ internal sealed class KeySettings
     /// <summary>Why the value cannot be used. Like the warnings, it never quotes a value: that may be secret.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether it is the document of all settings, and AddJsonFile would throw for it too.</summary>
+    /// <summary>
+    /// Whether the value is the root settings document and is malformed JSON, which AddJsonFile rejects too.
+    /// </summary>
     public bool IsBrokenFile { get; private set; }
 
     public List<string> Warnings { get; } = [];
 
+    /// <summary>Converts a key to its configuration path.</summary>
     /// <returns>
     /// "Shop:Currency" for "config/Shop/Currency"; empty for the prefix itself; null for a key that only begins like
     /// the prefix, as "config/shopAdmin" does for "config/shop".
@@ -53,7 +58,10 @@ internal sealed class KeySettings
     private static bool BeginsLikeDocument(string text) =>
         text.AsSpan().TrimStart() is ['{' or '[', ..] or ['/', '/' or '*', ..];
 
-    /// <summary>No setting has the empty name, so the value can only be a document, whatever its media type.</summary>
+    /// <summary>
+    /// Reads the value stored at the prefix itself. A setting cannot have an empty name, so this value must be a JSON
+    /// document, whatever its media type.
+    /// </summary>
     private void ReadRoot(string text)
     {
         if (string.IsNullOrWhiteSpace(text)) return; // other stores mark a folder in this way
@@ -75,7 +83,8 @@ internal sealed class KeySettings
         if (!isJson || error is not null) _settings[section] = text;
     }
 
-    /// <returns>Why nothing was added; null if it is JSON.</returns>
+    /// <summary>Parses JSON text, and adds its settings under the section.</summary>
+    /// <returns>The parse error, or null on success.</returns>
     private string? AddJson(string? section, string text)
     {
         try
@@ -95,7 +104,9 @@ internal sealed class KeySettings
         }
     }
 
-    /// <summary>As AddJsonFile does, except that a repeated name is not an error.</summary>
+    /// <summary>
+    /// Flattens JSON into settings as AddJsonFile does, except that a duplicate name is only a warning.
+    /// </summary>
     private void Add(string? path, JsonElement json)
     {
         string Below(string name) => path is null ? name : $"{path}:{name}";

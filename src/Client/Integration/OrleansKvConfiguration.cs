@@ -12,10 +12,14 @@ public static class OrleansKvConfiguration
     /// store is unavailable, the last settings stay in effect. Failures are written to the log of the host that is
     /// built with this configuration; without one, to the logger of the client.
     /// </summary>
-    /// <param name="client">Must live as long as the configuration, which does not dispose it.</param>
+    /// <param name="client">
+    /// The client to read with. It must outlive the configuration, which does not dispose it.
+    /// </param>
     /// <param name="optional">Whether to start without these settings if the store is unavailable.</param>
     /// <exception cref="StoreUnavailableException">On the first load, unless the settings are optional.</exception>
-    /// <exception cref="FormatException">Likewise, if the JSON document at the prefix itself is malformed.</exception>
+    /// <exception cref="FormatException">
+    /// On the first load, if the JSON document at the prefix itself is malformed and the settings are not optional.
+    /// </exception>
     public static IConfigurationBuilder AddOrleansKv(
         this IConfigurationBuilder builder, IKeyValueClient client, string prefix = "config/", bool optional = false)
     {

@@ -36,7 +36,7 @@ public static class OrleansKvHealthChecks
     }
 }
 
-/// <summary>Reads a key that need not exist: the answer takes a majority of the nodes.</summary>
+/// <summary>Checks that a majority of the nodes answers, by a linearizable read of a key that need not exist.</summary>
 internal sealed class StoreHealthCheck(IKeyValueClient client, TimeSpan deadline) : IHealthCheck
 {
     private const string Key = "orleanskv/health";
@@ -72,7 +72,10 @@ internal sealed class StoreHealthCheck(IKeyValueClient client, TimeSpan deadline
         }
     }
 
-    /// <summary>Asks a node whether it reaches a majority. A wrapper around the client offers nothing better.</summary>
+    /// <summary>
+    /// Asks a node whether it reaches a majority. This is the fallback for a wrapped client, which cannot send the HTTP
+    /// client's probe.
+    /// </summary>
     private async Task CheckStatusAsync(CancellationToken cancellation)
     {
         var status = await client.GetStatusAsync(cancellation).WaitAsync(deadline, RealClock.Time, cancellation)

@@ -6,7 +6,7 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Client;
 
-/// <summary>Text and JSON as editors and shells save them.</summary>
+/// <summary>Reads text and JSON in whatever encoding and dialect editors and shells save files.</summary>
 internal static class SavedText
 {
     /// <summary>JSON as in appsettings.json: with comments and trailing commas.</summary>
@@ -62,7 +62,7 @@ internal static class SavedText
             ? Strict(name.Trim('"'))
             : null;
 
-    /// <returns>An encoding that replaces nothing; null if the name is unknown.</returns>
+    /// <returns>An encoding that throws on invalid bytes, or null if the name is unknown.</returns>
     private static Encoding? Strict(string name)
     {
         var (writing, reading) = (EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);

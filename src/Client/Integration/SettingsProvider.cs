@@ -3,13 +3,15 @@ using Microsoft.Extensions.Configuration;
 
 namespace OrleansKv.Client;
 
-/// <summary>The keys with a prefix as settings: a load lists them, and a watch keeps them current.</summary>
+/// <summary>Provides the keys with a prefix as settings. A load lists them, and a watch keeps them current.</summary>
 internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 {
-    /// <summary>Changes are published after a pause this long, so that a burst costs a few reloads.</summary>
+    /// <summary>
+    /// How long changes must pause before they are published, so that a burst causes only a few reloads.
+    /// </summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Changes that never pause are published after this many times <see cref="Quiet"/>.</summary>
+    /// <summary>The most <see cref="Quiet"/> periods by which continuous changes can delay a reload.</summary>
     private const int MaxPostponements = 8;
 
     /// <summary>The pause before a watch that was refused is opened again.</summary>
@@ -23,7 +25,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     private readonly CancellationTokenSource _disposed = new();
     private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(1);
 
-    /// <summary>One load at a time. Guards <see cref="_watch"/>.</summary>
+    /// <summary>The lock that allows one load at a time. It also guards <see cref="_watch"/>.</summary>
     private readonly Lock _loading = new();
 
     /// <summary>Ends the current watch; null before the first load.</summary>
@@ -32,7 +34,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     /// <summary>Guards the fields below it. Never held while the store or a listener is called.</summary>
     private readonly Lock _gate = new();
 
-    /// <summary>Always whole: a listing or a snapshot replaces it only when it is complete.</summary>
+    /// <summary>
+    /// The settings of each key. A listing or snapshot replaces this dictionary only once it is complete.
+    /// </summary>
     private Dictionary<string, KeySettings> _keys = [];
     private HashSet<(string Setting, string Loser, string Winner)> _conflicts = [];
 
@@ -46,8 +50,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     }
 
     /// <summary>
-    /// Only the first load throws. The watch ends before the listing and begins again after it, so that neither can
-    /// overwrite what the other has read later.
+    /// Loads all settings and starts watching them. Only the first load throws. A running watch is stopped during the
+    /// listing, so that neither overwrites the other's newer data.
     /// </summary>
     public override void Load()
     {
@@ -143,7 +147,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             }
     }
 
-    /// <summary>A value that cannot be read leaves the key's earlier settings in effect.</summary>
+    /// <summary>Records a key's new value. If it cannot be parsed, the key's earlier settings stay in effect.</summary>
     private void Put(Dictionary<string, KeySettings> keys, string key, Value value)
     {
         if (KeySettings.SectionOf(key, _prefix) is not { } section) return;
@@ -176,7 +180,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             }
             catch (AggregateException e)
             {
-                // As validated options do. The correction must still arrive.
+                // A listener threw, as options validation does. Keep running, so that corrected settings are still
+                // published.
                 _log.SettingsRejected(_prefix, e);
             }
         }

@@ -1,15 +1,18 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Backs up a timer of the system without the thread pool. A starved pool stops a lease's renewals and its timer
-/// together, while the work under the lock continues. One thread serves all alarms, and ends when there are none.
+/// A fallback for a lease's expiry timer that does not need the thread pool. A starved pool stops both the renewals and
+/// the timer, while the work under the lock continues. One thread serves all alarms, and exits when there are none.
 /// </summary>
 internal sealed class DeadlineAlarm : IDisposable
 {
-    /// <summary>The head start of the timer, which usually makes the alarm unnecessary.</summary>
+    /// <summary>How long after the deadline the alarm fires, so that the regular timer normally fires first.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Less than the time that a new lease has left, so a new alarm need not wake the thread.</summary>
+    /// <summary>
+    /// The longest sleep of the alarm thread. Every new lease has more time left than this, so adding an alarm need not
+    /// wake the thread.
+    /// </summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The alarms that are armed. The set is also the lock of <see cref="_isWatched"/>.</summary>

@@ -1,8 +1,9 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Wakes its owner when a key is worth another look. It proves nothing: a watch starts late, skips revisions, and may
-/// hang or be refused. So the owner decides by a request of its own, and also looks when its wait times out.
+/// Watches a key, and signals when the caller should check it again. The signal is only a hint: a watch starts late,
+/// skips revisions, and may hang or be refused. So the caller confirms with its own request, and also checks when its
+/// wait times out.
 /// </summary>
 internal sealed class KeySignal : IDisposable
 {
@@ -10,7 +11,7 @@ internal sealed class KeySignal : IDisposable
     private volatile TaskCompletionSource _raised = new();
     private int _news;
 
-    /// <param name="matters">Whether a put is worth a look; null: each is only a sign of life.</param>
+    /// <param name="matters">Selects the puts to report as Changed. If null, every put is reported as Renewed.</param>
     public KeySignal(IKeyValueClient client, string key, Func<StoreEvent.Put, bool>? matters = null)
     {
         Key = key;
@@ -33,18 +34,19 @@ internal sealed class KeySignal : IDisposable
 
     public string Key { get; }
 
-    /// <summary>Ends early, without an exception, when it is canceled.</summary>
+    /// <summary>Waits for the given time. Cancellation ends the wait early, without an exception.</summary>
     public static Task PauseAsync(TimeSpan pause, TimeProvider time, CancellationToken cancellation) =>
         EndOfAsync(new TaskCompletionSource().Task, pause, time, cancellation);
 
-    /// <summary>Waits until the task ends in any way, the time is over, or the wait is canceled.</summary>
+    /// <summary>Waits until the task ends, the limit elapses, or the wait is canceled. None of these throws.</summary>
     public static async Task EndOfAsync(Task task, TimeSpan limit, TimeProvider time, CancellationToken cancellation)
     {
         if (limit > TimeSpan.Zero)
             await task.WaitAsync(limit, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <returns>What happened since the last call; nothing after the limit or a cancellation.</returns>
+    /// <summary>Waits for a signal, for the time limit, or for cancellation.</summary>
+    /// <returns>What has happened to the key since the last call; None if nothing has.</returns>
     public async Task<News> WaitAsync(TimeSpan limit, TimeProvider time, CancellationToken cancellation)
     {
         await EndOfAsync(_raised.Task, limit, time, cancellation).ConfigureAwait(false);
@@ -52,7 +54,7 @@ internal sealed class KeySignal : IDisposable
         return (News)Interlocked.Exchange(ref _news, 0);
     }
 
-    // The source has no timer, and the watch may still use its token.
+    // The source is not disposed: it has no timer, and the watch may still use its token.
     public void Dispose() => _stop.Cancel();
 
     private async Task WatchAsync(IKeyValueClient client, Func<StoreEvent.Put, bool>? matters)
@@ -79,7 +81,7 @@ internal sealed class KeySignal : IDisposable
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Disposed, or refused: the owner's own requests meet the same refusal, and report it.
+            // The watch was disposed or refused. The caller's own requests get the same refusal, and report it.
         }
     }
 }

@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace OrleansKv.Client;
 
-/// <summary>Locks and elections, on any client. The leader of an election holds the lock of that name.</summary>
+/// <summary>
+/// Distributed locks and leader elections. An election's leader is the holder of the lock with its name.
+/// </summary>
 /// <remarks>
 /// A name is any text of 1 to 512 bytes of UTF-8; its keys begin with "locks/NAME/". Locks are not reentrant. An
 /// invalid name or option is an <see cref="ArgumentException"/>, and a request that a node rejects is a
@@ -10,13 +12,18 @@ namespace OrleansKv.Client;
 /// </remarks>
 public static class LockCalls
 {
-    /// <summary>The pause of candidates and observers while the store is unavailable.</summary>
+    /// <summary>
+    /// How long to wait before retrying an election or a read of the leader while the store is unavailable.
+    /// </summary>
     private static readonly TimeSpan OutagePause = TimeSpan.FromSeconds(1);
 
-    /// <summary>An observer reads this often even without an event: the node of its watch may hang.</summary>
+    /// <summary>How often WatchLeaderAsync reads the leader even without an event, in case its watch hangs.</summary>
     private static readonly TimeSpan ObserverPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>Waits for the lock, in order of arrival. Once it is waiting, it outlasts outages.</summary>
+    /// <summary>
+    /// Waits for the lock and acquires it. Waiters are served in order of arrival, and keep waiting through outages of
+    /// the store.
+    /// </summary>
     /// <returns>The lease, which is renewed until it is disposed.</returns>
     /// <exception cref="StoreUnavailableException">No node answered the first request.</exception>
     public static async Task<LockLease> AcquireLockAsync(
@@ -35,7 +42,10 @@ public static class LockCalls
         client.TryAcquireLockAsync(name, TimeSpan.Zero, options, cancellationToken);
 
     /// <summary>Waits for the lock for a limited time, in order of arrival.</summary>
-    /// <param name="wait">0 or more, or <see cref="Timeout.InfiniteTimeSpan"/>. The first attempt always ends.</param>
+    /// <param name="wait">
+    /// How long to wait: zero or more, or <see cref="Timeout.InfiniteTimeSpan"/>. The first attempt runs to completion
+    /// even if it takes longer.
+    /// </param>
     /// <returns>The lease, which is renewed until it is disposed; null if the time ran out.</returns>
     /// <exception cref="StoreUnavailableException">No node answered the first request.</exception>
     public static Task<LockLease?> TryAcquireLockAsync(
@@ -50,11 +60,17 @@ public static class LockCalls
     }
 
     /// <summary>
-    /// Waits to become the leader, then runs the work. If the leadership is lost, it cancels the work, waits for it to
-    /// end in any way, and runs it again after the next win. It outlasts outages of the store.
+    /// Waits to become the leader, then runs the work. If leadership is lost, cancels the work, waits for it to end,
+    /// and runs it again after the next win. The call keeps trying through outages of the store.
     /// </summary>
-    /// <param name="work">Gets the lease, and a token that is canceled with the lease or with this call.</param>
-    /// <returns>Completes, after resigning, when the work returns or throws while it still leads.</returns>
+    /// <param name="work">
+    /// The leader's work. It receives the lease, and a token that is canceled when the lease is lost or this call is
+    /// canceled.
+    /// </param>
+    /// <returns>
+    /// A task that completes once the work has returned or thrown while still the leader, and the lock has been
+    /// released.
+    /// </returns>
     /// <exception cref="OperationCanceledException">
     /// The call was canceled. What the work threw after that is the inner exception.
     /// </exception>
@@ -148,6 +164,6 @@ public static class LockCalls
 }
 
 /// <summary>The holder of a lock, or the leader of an election.</summary>
-/// <param name="Value">Its <see cref="LockOptions.Value"/>.</param>
-/// <param name="Token">The <see cref="LockLease.Token"/> of its lease.</param>
+/// <param name="Value">The holder's description of itself, from <see cref="LockOptions.Value"/>.</param>
+/// <param name="Token">The holder's fencing token: see <see cref="LockLease.Token"/>.</param>
 public sealed record LockHolder(string Value, long Token);

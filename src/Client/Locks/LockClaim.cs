@@ -1,12 +1,14 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// The requests of one caller to the holder's key: create, renew, delete. Each is conditional, so one that arrives late
-/// cannot harm another holder; an unknown outcome is resolved by reading the caller's id from the key.
+/// Creates, renews and deletes a lock's holder key for one caller. Each write is conditional, so a delayed one cannot
+/// harm another holder. An unknown outcome is resolved by checking whether the key contains this caller's id.
 /// </summary>
 internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions options)
 {
-    /// <summary>The deadline of a request that is retried anyway: a node that hangs costs no more.</summary>
+    /// <summary>
+    /// The deadline for lock requests that will be retried. It limits the time lost on a node that hangs.
+    /// </summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause after a request that failed.</summary>
@@ -15,7 +17,10 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>After this time a release gives up, and the lock expires instead.</summary>
     private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Renewals that may be too slow before an acquisition fails.</summary>
+    /// <summary>
+    /// How many renewals an acquisition tries before it fails, if each is so slow that less than half of the lease's
+    /// validity remains.
+    /// </summary>
     private const int Confirmations = 3;
 
 #pragma warning disable RS0030 // unique among all clients
@@ -24,11 +29,11 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     private long _revision;
     private long _deadline;
 
-    /// <summary>A request of this claim has created the key, may have, or still may.</summary>
+    /// <summary>Whether one of this caller's requests has created the holder key, may have, or still may.</summary>
     private bool _mayExist;
 
     /// <summary>
-    /// Gets the id and the clock of each claim, and returns the clock to use. Only the test cluster sets it: when it
+    /// A test hook that replaces a lease's clock, given the caller's id and its original clock. When the test cluster
     /// advances the store's time, the leases of all clients in its process must age as well.
     /// </summary>
     public static Func<string, TimeProvider, TimeProvider>? WrapClock { get; set; }
@@ -38,18 +43,26 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     public long Token { get; private set; }
 
-    /// <summary>What renewals write. No request creates the key with it, so once it is gone it never returns.</summary>
+    /// <summary>
+    /// The value that renewals write to the holder key. The key is never created with this value, so a delayed request
+    /// cannot bring it back once it is gone.
+    /// </summary>
     public Value Renewal => new LockRecord(options.Value, _id, Token).ToValue();
 
-    /// <summary>The key has had the value <see cref="Renewal"/>.</summary>
+    /// <summary>
+    /// Whether a renewal has succeeded, so that the holder key has had the value <see cref="Renewal"/>.
+    /// </summary>
     public bool WasRenewed { get; private set; }
 
-    /// <summary>The timestamp up to which the store does not let the lock expire, with a margin.</summary>
+    /// <summary>The timestamp until which the lock is certain not to expire, less a safety margin.</summary>
     public long Deadline => Volatile.Read(ref _deadline);
 
     public TimeSpan Left => Time.GetElapsedTime(Time.GetTimestamp(), Deadline);
 
-    /// <summary>Not cancelable: the caller must learn whether there is something to release.</summary>
+    /// <summary>
+    /// Tries once to acquire the lock. It cannot be canceled, because the caller must learn whether there is a lock to
+    /// release.
+    /// </summary>
     /// <returns>True if the lock is held, with at least half of its validity left.</returns>
     /// <exception cref="KeyValueException">The store did not answer in time; the call may be retried.</exception>
     public async Task<bool> TryAcquireAsync()
@@ -65,6 +78,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
         return true;
     }
 
+    /// <summary>Renews the lock's time to live, and extends the local deadline.</summary>
     /// <returns>False if the key is gone, or belongs to another holder.</returns>
     /// <exception cref="KeyValueException">The store did not confirm it; the deadline is unchanged.</exception>
     public async Task<bool> RenewAsync(TimeSpan? maxWait, CancellationToken cancellation)
@@ -141,12 +155,16 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
             return result is WriteResult.Unknown unknown ? throw new OutcomeUnknownException(unknown.Reason) : false;
         var record = LockRecord.Read(found.Value);
         if (record.Id != _id) return false;
-        // Which request created it is unknown, and so is its age: it has no time left until it is renewed.
+        // The key is ours, but we do not know which request created it, or when. Assume that it has no time left until
+        // it is renewed.
         (Token, _revision, _deadline) = (record.HolderAt(found.Revision).Token, found.Revision, sent);
         return true;
     }
 
-    /// <returns>False if a renewal came in between.</returns>
+    /// <summary>Deletes the holder key if it belongs to this caller.</summary>
+    /// <returns>
+    /// False if the key's revision has changed, as after a late renewal, so the call must be repeated.
+    /// </returns>
     private async Task<bool> TryDeleteAsync()
     {
         if (_revision == 0)
@@ -166,7 +184,10 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
         return true;
     }
 
-    /// <param name="sent">Taken before the request: the time to live cannot have begun earlier.</param>
+    /// <summary>Records a committed write of the holder key, and extends the local deadline.</summary>
+    /// <param name="sent">
+    /// The timestamp from just before the request. The time to live cannot have begun earlier.
+    /// </param>
     private void Confirm(long revision, long sent)
     {
         _revision = revision;

@@ -13,7 +13,9 @@ internal sealed class LockKeys
 {
     public const string Prefix = "locks/";
 
-    /// <summary>Half of a key: the rest is for the segments around it.</summary>
+    /// <summary>
+    /// The maximum length of a lock name: half the key limit, which leaves room for the prefix and suffix.
+    /// </summary>
     private const int NameBytes = 512;
 
     private const int TicketDigits = 19;
@@ -30,13 +32,15 @@ internal sealed class LockKeys
 
     public string Name { get; }
 
-    /// <summary>Exists while the lock is held. It alone decides who holds it.</summary>
+    /// <summary>The key that exists while the lock is held. This key alone decides who holds the lock.</summary>
     public string Holder => $"{Prefix}{Name}/holder";
 
-    /// <summary>Each waiter writes it once, and the revision is its ticket.</summary>
+    /// <summary>
+    /// The key that orders waiters. Each writes it once, and uses the new revision as its ticket number.
+    /// </summary>
     public string Ticket => $"{Prefix}{Name}/ticket";
 
-    /// <summary>The prefix of the waiters' places, which sort by ticket.</summary>
+    /// <summary>The prefix of the waiters' keys, which sort by ticket number.</summary>
     public string Queue => $"{Prefix}{Name}/waiter-";
 
     public static bool IsName(string name) =>
@@ -50,18 +54,25 @@ internal sealed class LockKeys
 
     public string Place(long ticket) => Queue + ticket.ToString($"D{TicketDigits}", CultureInfo.InvariantCulture);
 
-    /// <summary>False for the keys of a lock whose name begins like a place.</summary>
+    /// <summary>
+    /// Whether a key is a waiter's key of this lock. The prefix alone does not tell, because another lock may be named
+    /// "NAME/waiter-...".
+    /// </summary>
     public bool IsPlace(string key) =>
         key.Length == Queue.Length + TicketDigits && key.StartsWith(Queue, StringComparison.Ordinal)
         && !key.AsSpan(Queue.Length).ContainsAnyExceptInRange('0', '9');
 }
 
 /// <summary>The value of the holder's key, as JSON.</summary>
-/// <param name="Id">Unique for one call that acquires; null in a value that no client wrote.</param>
-/// <param name="Token">Null until the first renewal: until then the revision of the key is the token.</param>
+/// <param name="Id">A unique id of the acquiring call; null if the value was not written by a lock client.</param>
+/// <param name="Token">
+/// The fencing token. Null until the first renewal; until then, the key's revision is the token.
+/// </param>
 internal sealed record LockRecord(string Value, string? Id, long? Token)
 {
-    /// <summary>Any value holds the lock: one that is not a record is shown as text.</summary>
+    /// <summary>
+    /// Parses the value of a holder key. A value in another format also holds the lock, and is read as text.
+    /// </summary>
     public static LockRecord Read(Value stored)
     {
         try

@@ -6,12 +6,14 @@ namespace OrleansKv.Client;
 public sealed class LockLease : IAsyncDisposable
 {
     /// <summary>
-    /// Leases of one process that watch their key. A node serves 1,000 watches, and they are not only for locks; the
-    /// other leases notice a deletion at their next renewal.
+    /// The most leases in a process that watch their holder key. A node serves only 1,000 watches for all purposes.
+    /// Further leases notice a deletion at their next renewal.
     /// </summary>
     private const int MaxWatching = 100;
 
-    /// <summary>Most locks are released sooner, and are spared the watch.</summary>
+    /// <summary>
+    /// How long a lease waits before it watches its key. Most locks are released sooner, and need no watch.
+    /// </summary>
     private static readonly TimeSpan WatchAfter = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan LongestPeriod = TimeSpan.FromSeconds(10);
@@ -27,15 +29,15 @@ public sealed class LockLease : IAsyncDisposable
     private readonly ITimer _timer;
     private readonly DeadlineAlarm? _alarm;
 
-    // Neither is disposed: they have no timer, and Lost stays readable.
+    // Neither token source is disposed: they have no timer, and Lost must stay readable.
     private readonly CancellationTokenSource _lost = new();
 
-    /// <summary>Ends the renewals; a slow callback of <see cref="Lost"/> cannot delay that.</summary>
+    /// <summary>Stops the renewals. It is separate from <see cref="Lost"/>, whose callbacks may be slow.</summary>
     private readonly CancellationTokenSource _ended = new();
     private int _isDisposed;
     private volatile bool _wasReleased;
 
-    /// <param name="leavingQueue">Removes the caller's place among the waiters.</param>
+    /// <param name="leavingQueue">The running task that removes the caller from the queue of waiters.</param>
     internal LockLease(IKeyValueClient client, LockKeys keys, LockClaim claim, LockOptions options, Task leavingQueue)
     {
         (_client, _keys, _claim, _options, _leavingQueue) = (client, keys, claim, options, leavingQueue);
@@ -57,9 +59,10 @@ public sealed class LockLease : IAsyncDisposable
     public long Token => _claim.Token;
 
     /// <summary>
-    /// Canceled before the store can let the lock expire, before it is released, and as soon as its key is found
-    /// deleted. Reading this property checks the clock, so it is right immediately after a pause of the process; a copy
-    /// of the token follows within milliseconds, even if the thread pool is starved.
+    /// A token that signals the end of the lease. It is canceled before the store can expire the lock, before the lock
+    /// is released, and as soon as its key is found deleted. Reading this property checks the clock, so it is accurate
+    /// immediately after a process pause. A saved copy of the token is canceled within milliseconds, even if the thread
+    /// pool is starved.
     /// </summary>
     public CancellationToken Lost
     {
@@ -85,7 +88,7 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>Why the store refuses the renewals, such as a revoked token; null if it does not.</summary>
     internal string? Refusal { get; private set; }
 
-    /// <summary>Why the last renewal failed in another way; null if it succeeded.</summary>
+    /// <summary>Why the last renewal failed, other than by a refusal; null if it succeeded.</summary>
     internal string? Failure { get; private set; }
 
     private TimeProvider Time => _claim.Time;
@@ -98,7 +101,9 @@ public sealed class LockLease : IAsyncDisposable
     /// Carries out a transaction only while this lease holds the lock. The store checks that at the instant of the
     /// commit, so no pause of this process lets it write after another holder has begun.
     /// </summary>
-    /// <param name="transaction">A transaction of up to 127 keys. Its second list may only read.</param>
+    /// <param name="transaction">
+    /// The transaction. The lock's key counts toward its key limit, and its Else branch may only read.
+    /// </param>
     /// <exception cref="LockLostException">The lock was lost or released; nothing was written.</exception>
     /// <exception cref="KeyValueException">As for <see cref="TransactionCalls.TransactAsync"/>.</exception>
     public async Task<TransactionResult> TransactAsync(
@@ -151,7 +156,10 @@ public sealed class LockLease : IAsyncDisposable
         await _leavingQueue.ConfigureAwait(false);
     }
 
-    /// <summary>Runs on a timer of its own, so a request that hangs does not delay it.</summary>
+    /// <summary>
+    /// Ends the lease if its deadline has passed, and otherwise schedules the next check. It runs on its own timer, so
+    /// a renewal that hangs cannot delay it.
+    /// </summary>
     private void CheckDeadline()
     {
         var left = _claim.Left;
@@ -181,7 +189,10 @@ public sealed class LockLease : IAsyncDisposable
         End();
     }
 
-    /// <summary>Until its first renewal, the key has a value that a delayed request could create again.</summary>
+    /// <summary>
+    /// Renews the lock before the first transaction under this lease. The holder key's initial value cannot guard a
+    /// transaction, because a delayed request could create it again after the lock was lost.
+    /// </summary>
     private async Task<bool> RenewForWriteAsync(TimeSpan? deadline, CancellationToken cancellation)
     {
         try
@@ -214,7 +225,7 @@ public sealed class LockLease : IAsyncDisposable
 
     private async Task<bool> TryRenewAsync()
     {
-        // Half of what is left: if this node hangs, there is time for another one.
+        // Wait for half of the remaining time, so that another node can be tried if this one hangs.
         var maxWait = Math.Clamp(_claim.Left.Ticks / 2, MinAttemptTime.Ticks, LockClaim.MaxWait.Ticks);
         try
         {
@@ -228,19 +239,19 @@ public sealed class LockLease : IAsyncDisposable
         }
         catch (RequestRefusedException e)
         {
-            // The lock is held until its deadline, and a new token may arrive before that.
+            // The lock is held until its deadline, and a new access token may arrive before that.
             if (Refusal is null) (_client as IChangeClient)?.Logger?.RenewalRefused(Name, e.Message);
             Refusal = e.Message;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Whatever the cause, the deadline decides.
+            // Whatever the cause, keep retrying: the lease stays valid until its deadline.
             if (e is KeyValueException) Failure = e.Message;
         }
         return false;
     }
 }
 
-/// <summary>The lease of a write no longer holds its lock; nothing was written.</summary>
+/// <summary>Thrown by a write through a lease whose lock was lost or released. Nothing was written.</summary>
 public sealed class LockLostException(string name)
     : KeyValueException($"The lock '{name}' was lost or released; nothing was written.");

@@ -8,15 +8,17 @@ public sealed record LockOptions
     internal const int ShortestSeconds = 2;
     internal const int LongestSeconds = 86_400;
 
-    /// <summary>The value is sent with every renewal.</summary>
+    /// <summary>The maximum size of the holder's value. It is small because every renewal sends the value.</summary>
     private const int ValueBytes = 16 * 1024;
 
-    /// <summary>A key may expire early by the difference between the clocks of the nodes (rules R46 to R49).</summary>
+    /// <summary>
+    /// The allowance for clock skew between nodes, by which a key may expire early (rules R46 to R49).
+    /// </summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the store keeps the lock after the last renewal, so how long a crashed holder blocks it; 2 s to 1 day.
-    /// Default 15 s. The holder gives up earlier: by 1 s and a tenth of this time.
+    /// How long the store keeps the lock after the last renewal, and thus how long a crashed holder blocks others; 2 s
+    /// to 1 day. Default 15 s. The holder considers the lock lost earlier, by 1 s plus a tenth of this time.
     /// </summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(15);
 
@@ -33,7 +35,9 @@ public sealed record LockOptions
     /// <summary>The time that a holder has to stop its work after it lost the lock.</summary>
     internal TimeSpan WindDown => TimeToLive / 10;
 
-    /// <summary>How long a holder may rely on a write of the lock, from before it sent the request.</summary>
+    /// <summary>
+    /// How long a holder may rely on the lock after a successful write, counted from when it was sent.
+    /// </summary>
     internal TimeSpan Validity => TimeToLive - ClockTolerance - WindDown;
 
     /// <exception cref="ArgumentException">An option is not valid; the message says which.</exception>

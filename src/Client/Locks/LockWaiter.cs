@@ -1,28 +1,39 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One call that acquires a lock. Each waiter has a place in a queue and watches only the place before its own; the
-/// first one watches the lock. The queue gives the order, and nothing else: whatever happens to it, the holder's key
-/// admits one holder.
+/// Acquires a lock for one call. Each waiter writes a key, its place in the queue, and watches only the place ahead of
+/// it; the first waiter watches the holder key. The queue provides only fairness. Mutual exclusion depends on the
+/// holder key alone.
 /// </summary>
 internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOptions options) : IDisposable
 {
-    /// <summary>A waiter that crashed blocks those behind it for no longer than this.</summary>
+    /// <summary>
+    /// The maximum time to live of a waiter's key, and so how long a crashed waiter can block the queue.
+    /// </summary>
     private static readonly TimeSpan LongestPlace = TimeSpan.FromSeconds(10);
 
-    /// <summary>What is left of a place at its renewal: enough for a node that hangs, and for the clocks.</summary>
+    /// <summary>
+    /// How long before its expiry a waiter's key is renewed. This allows for a hung node and for clock skew.
+    /// </summary>
     private static readonly TimeSpan RenewalMargin = TimeSpan.FromSeconds(4);
 
-    /// <summary>How late the renewal of the place ahead may be before the waiter distrusts its watch.</summary>
+    /// <summary>How late the previous waiter's renewal event may be before this waiter reads that key itself.</summary>
     private static readonly TimeSpan EventDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Only the revision of the ticket key matters, and that outlives the key.</summary>
+    /// <summary>
+    /// The time to live of the ticket key. It can be short, because revisions keep growing after an expiry.
+    /// </summary>
     private static readonly TimeSpan TicketLife = TimeSpan.FromSeconds(1);
 
-    /// <summary>After a clear: time for the holder to stop, and for the waiters to restore their places.</summary>
+    /// <summary>
+    /// How long a waiter pauses after finding its key gone, as after a clear. This gives the holder time to stop, and
+    /// the other waiters time to restore their keys.
+    /// </summary>
     private static readonly TimeSpan ClearPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Timers do not reach much further; a longer wait has no limit.</summary>
+    /// <summary>
+    /// The longest finite wait, close to the limit of .NET timers. A longer wait is treated as infinite.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(49);
 
     private readonly LockClaim _claim = new(client, keys.Holder, options);
@@ -34,16 +45,17 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     private string? _place;
     private long? _placedAt;
 
-    /// <summary>The place before this one, or the holder's key for the first waiter; null if unknown.</summary>
+    /// <summary>The key of the previous waiter, or the holder key if this waiter is first; null if unknown.</summary>
     private string? _ahead;
     private KeySignal? _signal;
     private KeySignal.News _news;
 
-    /// <summary>When a request or an event last showed the place ahead.</summary>
+    /// <summary>When a read or a watch event last showed that the previous waiter's key exists.</summary>
     private long _aheadSeenAt;
 
     /// <summary>
-    /// The first waiter renews often, because it tries the lock each time. The others may be thousands, and renew late.
+    /// How often this waiter renews its key. The first waiter renews often, because it tries the lock each time. The
+    /// others renew as late as is safe, because there may be thousands.
     /// </summary>
     private TimeSpan RenewalPeriod => _ahead == keys.Holder
         ? _placeLife / 3
@@ -51,7 +63,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     private TimeSpan UntilRenewal => _placedAt is { } at ? RenewalPeriod - _time.GetElapsedTime(at) : TimeSpan.Zero;
 
-    /// <returns>Null if the time ran out.</returns>
+    /// <returns>The lease, or null if the wait timed out.</returns>
     public async Task<LockLease?> AcquireAsync(TimeSpan wait, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
@@ -75,7 +87,10 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     public void Dispose() => _signal?.Dispose();
 
-    /// <summary>Does not overtake waiters, although the lock is free for a moment at each hand-over.</summary>
+    /// <summary>
+    /// Tries to acquire the lock without joining the queue, but only if there are no waiters. The lock is briefly free
+    /// between two holders, and a newcomer must not jump the queue then.
+    /// </summary>
     private async Task<bool> TryFirstAsync(bool mayWait, CancellationToken cancellation)
     {
         if (await FindAheadAsync(cancellation).ConfigureAwait(false) != keys.Holder) return false;
@@ -115,7 +130,10 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         return false;
     }
 
-    /// <summary>Looks once, and waits until there is a reason to look again.</summary>
+    /// <summary>
+    /// Tries the lock if this waiter is first in the queue. Unless that succeeds, waits until the queue should be
+    /// checked again, and returns false.
+    /// </summary>
     private async Task<bool> TryOrWaitAsync(CancellationToken stop)
     {
         if (UntilRenewal <= TimeSpan.Zero || _news == KeySignal.News.None || _news.HasFlag(KeySignal.News.Cleared))
@@ -139,10 +157,10 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     }
 
     /// <summary>
-    /// Waits for a reason to look. While the watch reports the renewals of the place ahead, it would report its removal
-    /// too, so the waiter sends no read. Once they stop, that counts as a change.
+    /// Waits until the watched key should be checked again. While the watch reports the previous waiter's renewals, it
+    /// would also report that waiter's removal, so no read is needed. An overdue renewal counts as a change.
     /// </summary>
-    /// <returns>No news if the waiter's own renewal is due.</returns>
+    /// <returns>What happened to the key; None if this waiter's own renewal is due.</returns>
     private async Task<KeySignal.News> NextNewsAsync(KeySignal signal, CancellationToken stop)
     {
         while (true)
@@ -157,7 +175,10 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         }
     }
 
-    /// <summary>A place that expired or was cleared is created again with its ticket, so the order survives.</summary>
+    /// <summary>
+    /// Creates or renews this waiter's key. If it expired or was cleared, it is created again with the same ticket
+    /// number, which preserves the order of the queue.
+    /// </summary>
     private async Task KeepPlaceAsync(CancellationToken stop)
     {
         _place ??= keys.Place((await SetAsync(keys.Ticket, TicketLife, stop).ConfigureAwait(false)).Revision);
@@ -188,7 +209,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         || (await client.TryGetAsync(place, new() { Deadline = LockClaim.MaxWait }, stop).ConfigureAwait(false))
             .OrThrow() is null;
 
-    /// <returns>The last place before this waiter's; the holder's key if there is none.</returns>
+    /// <returns>The key of the previous waiter, or the holder key if there is none.</returns>
     private async Task<string> FindAheadAsync(CancellationToken stop)
     {
         try
@@ -200,7 +221,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         }
         catch (NotSupportedException)
         {
-            // The node runs an older program.
+            // The node is too old for range queries, so list the whole queue.
         }
         var ahead = keys.Holder;
         await foreach (var entry in client.ListAsync(keys.Queue, values: false, stop).ConfigureAwait(false))
@@ -218,7 +239,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         await Task.WhenAll(_claim.ReleaseAsync(), LeaveQueueAsync()).ConfigureAwait(false);
     }
 
-    /// <summary>Never throws: the place expires in any case.</summary>
+    /// <summary>Deletes this waiter's key. Failures are ignored, because the key expires anyway.</summary>
     private async Task LeaveQueueAsync()
     {
         if (_place is null) return;

@@ -4,7 +4,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>The body of POST /_/batch, whose operations are also those of a transaction.</summary>
+/// <summary>Builds the request for POST /_/batch. Transactions encode their operations in the same way.</summary>
 internal static class BatchRequest
 {
     private static readonly JsonWriterOptions Writing = new() { MaxDepth = ValueJson.Deep.MaxDepth };
@@ -24,7 +24,7 @@ internal static class BatchRequest
     private static Repetition RepetitionOf(PreparedOperation operation) =>
         operation.Change is { } change ? Operation.OfChange(change.Condition) : Repetition.Read;
 
-    /// <summary>An object with the members that the action writes.</summary>
+    /// <summary>Builds a JSON object with the properties that the action writes.</summary>
     public static ReadOnlyMemory<byte> Body(Action<Utf8JsonWriter> members)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -37,7 +37,9 @@ internal static class BatchRequest
         return buffer.WrittenMemory;
     }
 
-    /// <param name="isBatch">Each change has an idempotency key of its own.</param>
+    /// <param name="isBatch">
+    /// True for a batch, where each change has its own idempotency key; false for a transaction.
+    /// </param>
     /// <exception cref="ArgumentException">A value of the type application/json is not JSON.</exception>
     public static void WriteList(
         Utf8JsonWriter json, string name, IReadOnlyList<PreparedOperation> operations, bool isBatch)

@@ -3,7 +3,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>The answer to POST /_/batch.</summary>
+/// <summary>Parses the response to POST /_/batch.</summary>
 internal static class BatchResults
 {
     /// <exception cref="RequestRefusedException">The batch as a whole was rejected.</exception>
@@ -23,8 +23,10 @@ internal static class BatchResults
     public static JsonElement.ArrayEnumerator ResultsIn(JsonDocument answer) =>
         answer.RootElement.GetProperty("results"u8).EnumerateArray();
 
+    /// <summary>Parses the result of one operation.</summary>
     /// <param name="lost">
-    /// How the answer to an earlier attempt of the batch was lost: what a retry refuses, that attempt may have done.
+    /// How the response to an earlier attempt was lost, or null. If one was lost, a refused change has an unknown
+    /// outcome, because that attempt may have applied it.
     /// </param>
     public static BatchResult Of(PreparedOperation operation, JsonElement result, string? lost)
     {
@@ -49,7 +51,7 @@ internal static class BatchResults
         _ => Refusal(status, result),
     };
 
-    /// <summary>The batch as a whole failed: so did each operation.</summary>
+    /// <summary>Returns the result of one operation in a batch that failed as a whole.</summary>
     private static BatchResult Unanswered(PreparedOperation operation, RetryResult<KvReply> ended) =>
         operation.Change is { } change
             ? new BatchResult.Written(ReplyMap.Write(ended, change.Operation))

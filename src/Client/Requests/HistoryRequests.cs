@@ -14,7 +14,9 @@ internal static class HistoryRequests
         return request with { PathAndQuery = KeyAddress.With(request.PathAndQuery, $"rev={revision}") };
     }
 
-    /// <summary>Whether the node lacks the path. Only an admin learns that; others get a 403.</summary>
+    /// <summary>
+    /// Whether the reply says that the node has no such endpoint. Only admins get this 404; others get 403.
+    /// </summary>
     public static bool IsUnknown(KvReply reply) => reply.Status == 404 && ProblemText.TypeOf(reply.Body) == "reserved";
 
     /// <exception cref="NotSupportedException">The node keeps no histories.</exception>

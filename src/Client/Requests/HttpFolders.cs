@@ -4,8 +4,8 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One walk over GET /_/folder or POST /_/delete, for the client and the command line. From the first node that lacks
-/// these paths, it continues with listings and batches.
+/// Lists or deletes a folder page by page with GET /_/folder or POST /_/delete, for the client and kv. Once it meets an
+/// older node without these endpoints, it falls back to key listings and batches.
 /// </summary>
 internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryResult<KvReply>>> send) : FolderWalk
 {
@@ -55,8 +55,8 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
         string.IsNullOrEmpty(value) ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 
     /// <summary>
-    /// Only an admin learns from an older node that a path is unknown; others get a 403. If that refusal is real, the
-    /// listing or the batch gets it too.
+    /// Sends a request to an endpoint that older nodes lack. Those answer 404 to admins and 403 to others, so both
+    /// trigger the fallback. If access is really denied, the fallback is refused too.
     /// </summary>
     /// <returns>Null if the node may not know the path.</returns>
     private async Task<RetryResult<KvReply>?> TrySendAsync(KvRequest request, CancellationToken cancellation)

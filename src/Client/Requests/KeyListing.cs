@@ -45,7 +45,10 @@ internal static class KeyListing
         e.GetProperty("key"u8).GetString()!, e.GetProperty("revision"u8).GetInt64(), ValueJson.Read(e),
         ValueJson.ExpiryOf(e));
 
-    /// <summary>Older nodes ignore parameters that they do not know, and send no count.</summary>
+    /// <summary>
+    /// Whether the node understood the whole query. Older nodes silently ignore range parameters, and can be recognized
+    /// because they send no count.
+    /// </summary>
     public static bool Answers(ListQuery query, JsonElement page) =>
         query.IsPlain || page.TryGetProperty("count"u8, out _);
 

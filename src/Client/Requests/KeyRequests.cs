@@ -4,8 +4,8 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Operations on keys as requests, for the clients and the command line. A change carries an idempotency key, the
-/// same for all its attempts.
+/// Builds the HTTP requests for operations on keys, for the client and kv. A change carries the same idempotency key in
+/// all its attempts.
 /// </summary>
 internal static class KeyRequests
 {
@@ -44,14 +44,19 @@ internal static class KeyRequests
         };
     }
 
-    /// <param name="put">From <see cref="SequenceCalls.Prepare"/>.</param>
+    /// <param name="put">
+    /// The push as <see cref="SequenceCalls.Prepare"/> returns it: a put whose key is the prefix.
+    /// </param>
     public static KvRequest Push(PreparedOperation put) => Change(put) with
     {
         Method = HttpMethod.Post,
         PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}",
     };
 
-    /// <summary>Sent only once: a second clear would delete what was written after the first.</summary>
+    /// <summary>
+    /// Builds the request that deletes all keys. It is not retried after a lost response, because a second clear would
+    /// delete what was written after the first.
+    /// </summary>
     public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
 
     public static bool FitsHeader(string mediaType) =>
@@ -62,8 +67,8 @@ internal static class KeyRequests
         + (change is { Operation.NeedsTtl: true, Ttl: 0 } ? "&ttl=none" : "");
 
     /// <summary>
-    /// JSON goes into an envelope. Always a copy, because every attempt must send the same bytes, whatever the caller
-    /// does with its array.
+    /// Builds the request body for a value; JSON is wrapped in an object with a "value" property. The bytes are always
+    /// copied, so that retries send the same ones even if the caller modifies its array.
     /// </summary>
     private static byte[] BodyOf(Value value) => ValueJson.IsJson(value.ContentType)
         ? [.. "{\"value\":"u8, .. value.Bytes.Span, .. "}"u8]

@@ -6,7 +6,7 @@ namespace OrleansKv.Client;
 /// <summary>The request and the answer of POST /_/txn.</summary>
 internal static class TransactionRequests
 {
-    /// <param name="idempotencyKey">Null if it only reads.</param>
+    /// <param name="idempotencyKey">The idempotency key for all attempts; null if the transaction only reads.</param>
     public static KvRequest Request(ReadOnlyMemory<byte> body, string? idempotencyKey) => new(HttpMethod.Post, "/_/txn")
     {
         Body = body,

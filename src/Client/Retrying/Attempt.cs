@@ -9,7 +9,7 @@ internal abstract record Attempt<TReply>
 
     public FailureCause Cause { get; init; }
 
-    /// <summary>A final answer.</summary>
+    /// <summary>The node gave a final answer, so the operation is not retried.</summary>
     /// <param name="Succeeded">
     /// False for a refusal, which concerns only this attempt: the outcome of earlier attempts stays open.
     /// </param>
@@ -18,13 +18,16 @@ internal abstract record Attempt<TReply>
         public bool FailedCondition { get; init; } = Reply is WriteResult.ConditionFailed;
     }
 
-    /// <summary>No node received the request: there was no connection, or only a read was sent.</summary>
+    /// <summary>
+    /// No node served the request: either there was no connection, or a read was answered by something other than a
+    /// node.
+    /// </summary>
     public sealed record Refused(string Reason) : Attempt<TReply>;
 
     /// <summary>The node answered that it did nothing, and that a retry may succeed.</summary>
     public sealed record Busy(string Reason, TimeSpan? RetryAfter) : Attempt<TReply>
     {
-        /// <summary>The answer, where the caller needs more than its reason.</summary>
+        /// <summary>The node's reply, for callers that need more than the reason text.</summary>
         public TReply? Reply { get; init; }
     }
 
@@ -32,18 +35,20 @@ internal abstract record Attempt<TReply>
     /// <param name="RetryAfter">How long to wait before the next round; null: as usual.</param>
     public sealed record Lost(string Reason, TimeSpan? RetryAfter = null) : Attempt<TReply>
     {
-        /// <summary>When the node received it, for the retries; null if it did not say.</summary>
+        /// <summary>
+        /// When the node received the request, which retries send back; null if the node did not report it.
+        /// </summary>
         public string? Received { get; init; }
 
         /// <summary>
-        /// Orleans found no way to a node. It does not say whether it sent anything, and fails like this once for each
-        /// gateway that has closed: together these count as one lost answer.
+        /// Whether the attempt failed because an Orleans gateway was lost. Orleans does not say whether it sent the
+        /// call, and fails once for each closed gateway, so all such failures count as one toward the retry limit.
         /// </summary>
         public bool IsOfGateway { get; init; }
     }
 }
 
-/// <summary>Why an attempt failed, where a program acts on it. The reason of an attempt is only for people.</summary>
+/// <summary>Why an attempt failed, in a form that code can act on. The reason text is only for people.</summary>
 internal enum FailureCause
 {
     Other,
@@ -63,35 +68,42 @@ internal enum FailureCause
 
 /// <summary>What the retry loop must know about an operation.</summary>
 /// <param name="Name">For logs and metrics: "get", "set" and so on.</param>
-/// <param name="Deadline">From the first attempt to the end; null: the policy's.</param>
+/// <param name="Deadline">The time limit including retries, or null for that of the retry policy.</param>
 internal readonly record struct Operation(string Name, Repetition Repetition, TimeSpan? Deadline = null)
 {
     public bool IsChange => Repetition != Repetition.Read;
 
-    /// <summary>A change of one key that carries an idempotency key.</summary>
+    /// <summary>Returns how safely a change with this condition and an idempotency key can be retried.</summary>
     public static Repetition OfChange(Condition condition) =>
         condition.Kind == ConditionKind.Revision ? Repetition.AtRevision : Repetition.InWindow;
 }
 
-/// <summary>What retrying an operation can do after its answer was lost (docs/internals/protocol/retries.md).</summary>
+/// <summary>
+/// Whether and why an operation is safe to retry after a lost response (docs/internals/protocol/retries.md).
+/// </summary>
 internal enum Repetition
 {
-    /// <summary>Harmless: the operation changes nothing.</summary>
+    /// <summary>Safe to retry, because the operation changes nothing.</summary>
     Read,
 
-    /// <summary>Harmless: its condition can be true at most once.</summary>
+    /// <summary>
+    /// Safe to retry, because its condition, such as a revision, cannot hold again once it is applied.
+    /// </summary>
     AtRevision,
 
-    /// <summary>Harmless with its age: the store recognizes its idempotency key, or refuses it.</summary>
+    /// <summary>
+    /// Safe to retry if the retry states the time since the first attempt. The store then either recognizes the
+    /// idempotency key, or refuses a retry whose first attempt it may have forgotten.
+    /// </summary>
     InWindow,
 
-    /// <summary>Harmful: it is never sent again once it may have been applied.</summary>
+    /// <summary>Unsafe to retry: the operation is never sent again once it may have been applied.</summary>
     Never,
 }
 
 /// <summary>
-/// How old a change is when it is retried after a lost answer. The store then knows whether the key may have forgotten
-/// the first attempt, and does not apply it twice.
+/// Measures the time since the first attempt of a change whose response was lost. Retries carry this age, so that the
+/// store can tell whether it may have forgotten that attempt, and never applies the change twice.
 /// </summary>
 internal sealed class RepeatAge(TimeProvider time)
 {

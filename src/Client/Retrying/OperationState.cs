@@ -12,16 +12,16 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
 
     public TimeSpan Deadline { get; } = operation.Deadline ?? policy.Deadline;
 
-    /// <summary>An attempt was made.</summary>
+    /// <summary>Whether at least one attempt has ended.</summary>
     public bool IsBegun { get; private set; }
 
-    /// <summary>No node was reached so far.</summary>
+    /// <summary>Whether no attempt has reached a node so far.</summary>
     public bool OnlyRefused { get; private set; } = true;
 
     /// <summary>The longest Retry-After of this round.</summary>
     public TimeSpan RetryAfter { get; private set; }
 
-    /// <summary>Why each target failed. Most operations never need it.</summary>
+    /// <summary>Why each target failed. Allocated on first use, because most operations have no failures.</summary>
     private Dictionary<string, string> Reasons => field ??= [];
 
     /// <summary>The duration of the slowest failed attempt at each target.</summary>
@@ -44,11 +44,12 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
         return left < needed && left < policy.AttemptTimeout;
     }
 
+    /// <summary>Records how an attempt ended, and decides whether the operation is finished.</summary>
     /// <param name="isCut">
-    /// The attempt had less time than usual, because the deadline was near. That it got no answer says less about the
-    /// node than what the node answered before.
+    /// Whether the deadline shortened the attempt's timeout. If so, a missing answer says little about the node, and
+    /// does not replace its earlier failure reason.
     /// </param>
-    /// <returns>Null if another attempt must be made.</returns>
+    /// <returns>The operation's result, or null if another attempt is needed.</returns>
     public RetryResult<TReply>? Settle(string target, Attempt<TReply> attempt, bool isCut)
     {
         IsBegun = true;
@@ -87,7 +88,8 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     }
 
     /// <summary>
-    /// After a lost answer, a refused retry says nothing about the first attempt.
+    /// Turns a refused retry into an unknown outcome if an earlier response was lost, because that earlier attempt may
+    /// have been applied.
     /// </summary>
     /// <returns>Null if no answer was lost.</returns>
     public RetryResult<TReply>.Unknown? AfterLoss(string refusal) =>
@@ -116,13 +118,16 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     };
 }
 
-/// <summary>Messages of nodes, with the node's name exactly once: many messages already begin with it.</summary>
+/// <summary>Formats a node's message so that it names the node only once. Many messages begin with the name.</summary>
 internal static class NodeMessage
 {
-    /// <summary>"A reaches no majority", or "A: connection refused".</summary>
+    /// <summary>Prefixes the node's name unless the text begins with it, as in "A: connection refused".</summary>
     public static string WithName(string node, string text) => IsNamed(node, text) ? text : $"{node}: {text}";
 
-    /// <summary>For a sentence that already names the node: "it reaches no majority", "connection refused".</summary>
+    /// <summary>
+    /// Removes the node's name, for use in a sentence that already has it: "A reaches no majority" becomes "it reaches
+    /// no majority".
+    /// </summary>
     public static string WithoutName(string node, string text) =>
         IsNamed(node, text) ? "it" + text[node.Length..]
         : text.StartsWith($"{node}: ", StringComparison.Ordinal) ? text[(node.Length + 2)..]

@@ -10,8 +10,8 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     where TTarget : notnull
 {
     /// <summary>
-    /// With less time than this, a retry would be cut off before it connects, and it would be unknown whether it
-    /// was sent.
+    /// The least time before the deadline at which a retry still starts. With less, it would time out while connecting,
+    /// and it would be unknown whether it was sent.
     /// </summary>
     private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
 
@@ -20,18 +20,20 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>"http" or "orleans", for spans and metrics; null: nothing is measured.</summary>
     public string? Transport { get; init; }
 
-    /// <summary>Called with the targets in their order, and the one that answered.</summary>
+    /// <summary>Called after a final answer, with the list of targets and the one that answered.</summary>
     public Action<IReadOnlyList<TTarget>, TTarget>? Answered { get; init; }
 
     /// <summary>Called with the operation, the node and the reason when an attempt did not complete it.</summary>
     public Action<string, TTarget, string, FailureCause>? Failed { get; init; }
 
-    /// <summary>Returns a task that completes when another target is found, which ends a pause.</summary>
+    /// <summary>Returns a task that completes when a new target is discovered, which ends the pause early.</summary>
     public Func<Task>? Found { get; init; }
 
     /// <param name="targets">In the order in which they are tried, those suspected last.</param>
     /// <param name="attempt">Makes one attempt, within the given time.</param>
-    /// <param name="later">The targets of the rounds after the first; null: the same.</param>
+    /// <param name="later">
+    /// Returns the targets for each round after the first. If null, the targets stay the same.
+    /// </param>
     public Task<RetryResult<TReply>> RunAsync<TReply>(
         Operation operation, IReadOnlyList<TTarget> targets,
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
@@ -90,7 +92,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     return unknown;
                 }
             }
-            // What the targets of this round said does not hold for one that has been found since.
+            // Skip the pause if a new target was discovered: the failures of this round say nothing about it.
             var found = Found?.Invoke();
             if (found is not null && later?.Invoke().Except(targets).Any() == true) run.BeginRound();
             else if (await PauseAsync(run, round, found, cancellation).ConfigureAwait(false) is { } over) return over;
@@ -121,7 +123,11 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         }
     }
 
-    /// <returns>The end, if the pause would exceed the deadline or all nodes refused for too long.</returns>
+    /// <summary>Backs off before the next round of attempts.</summary>
+    /// <returns>
+    /// The final result if the pause would exceed the deadline or all nodes have refused connections for too long;
+    /// otherwise null.
+    /// </returns>
     private async Task<RetryResult<TReply>?> PauseAsync<TReply>(
         OperationState<TReply> run, int round, Task? found, CancellationToken cancellation)
     {

@@ -28,10 +28,11 @@ internal abstract record RetryResult<TReply>
         _ => "",
     };
 
+    /// <summary>A node gave a final answer, which may be a success or a refusal.</summary>
     /// <param name="Lost">How the answer to an earlier attempt of the change was lost; null: none was.</param>
     public sealed record Answered(TReply Reply, string? Lost = null) : RetryResult<TReply>;
 
-    /// <summary>No node served it: a change was definitely not applied.</summary>
+    /// <summary>No node served the operation. If it was a change, it was definitely not applied.</summary>
     /// <param name="Reasons">The last reason of each node.</param>
     /// <param name="Unreached">Whether nothing answered at all.</param>
     /// <param name="OutOfTime">Whether the deadline ended it.</param>

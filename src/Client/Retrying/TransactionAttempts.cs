@@ -15,7 +15,9 @@ internal static class TransactionAttempts
                 : transaction.Failed(ended.Unanswered);
     }
 
-    /// <summary>For the transports that get results, and not statuses.</summary>
+    /// <summary>
+    /// Decides whether a transaction result is final or calls for a retry, for transports other than HTTP.
+    /// </summary>
     public static Attempt<TransactionResult> Classify(TransactionResult result) => result.Outcome switch
     {
         WriteResult.NotApplied(var reason) => new Attempt<TransactionResult>.Busy(reason, null),

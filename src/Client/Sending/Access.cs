@@ -1,22 +1,26 @@
 namespace OrleansKv.Client;
 
-/// <summary>How a client recognizes nodes with TLS, and what it shows them.</summary>
+/// <summary>A client's security settings: the CA by which it verifies nodes, and its own credentials.</summary>
 /// <param name="CaFile">The certificates of the cluster's CA; null: those that the operating system trusts.</param>
-/// <param name="Token">Sent over TLS only.</param>
+/// <param name="Token">The access token, which is sent over TLS only.</param>
 /// <param name="Certificate">
-/// Returns a certificate of the cluster for each new connection: it needs no token. Not used without a CA file.
+/// Returns the client certificate for each new connection, which makes a token unnecessary. Not used without a CA file.
 /// </param>
 internal sealed record Access(string? CaFile = null, string? Token = null, Func<KeyedCertificate>? Certificate = null)
 {
     public static readonly Access None = new();
 
-    /// <summary>The application whose keys the requests mean; null: the ordinary keys.</summary>
+    /// <summary>The application to which requests are scoped, or null for the ordinary keys.</summary>
     public string? Application { get; init; }
 
-    /// <summary>In place of <see cref="Token"/>: a token that may be replaced while the client runs.</summary>
+    /// <summary>
+    /// A file with an access token that may be rotated at run time. Used instead of <see cref="Token"/>.
+    /// </summary>
     public TokenFile? TokenFile { get; init; }
 
-    /// <summary>Gets the problems that no retry solves: a file that cannot be used, a refused certificate.</summary>
+    /// <summary>
+    /// Called with problems that retrying cannot fix, such as an unusable file or a rejected certificate.
+    /// </summary>
     public Action<string>? Warn { get; init; }
 
     public void Authorize(HttpRequestMessage message) => Authorize(message, Token);

@@ -17,7 +17,7 @@ namespace OrleansKv.Client;
 /// </remarks>
 internal static class AnswerOrigin
 {
-    /// <summary>The header of answers without a body, which have no other sign. Old nodes do not send it.</summary>
+    /// <summary>The header that identifies a response without a body as a node's. Older nodes do not send it.</summary>
     private const string Mark = "Served-By";
 
     private const string Store = "OrleansKv";
@@ -34,8 +34,8 @@ internal static class AnswerOrigin
     };
 
     /// <summary>
-    /// Whether only another question can tell: it may be an answer of an old node, or a value whose headers a proxy has
-    /// replaced.
+    /// Whether an unrecognized response may still be from a node, so that a probe request must decide. It could come
+    /// from an older node, or be a value whose headers a proxy has replaced.
     /// </summary>
     public static bool MayHave(KvRequest request, KvReply reply) => reply switch
     {
@@ -48,8 +48,8 @@ internal static class AnswerOrigin
     };
 
     /// <summary>
-    /// Changes nothing, and every node answers it with a sign, if only with an error. It has the same path, because a
-    /// proxy may send each path to another program.
+    /// Builds a read-only probe to which every node sends a recognizable response, if only an error. It uses the path
+    /// of the original request, because a proxy may route each path to a different program.
     /// </summary>
     public static KvRequest Question(KvRequest request)
     {
@@ -57,12 +57,14 @@ internal static class AnswerOrigin
         return new(HttpMethod.Get, path + "?consistency=local");
     }
 
-    /// <summary>Whether it begins the events of a watch.</summary>
+    /// <summary>Whether the response opens the event stream of a watch.</summary>
     public static bool IsWatch(HttpResponseMessage response) =>
         (int)response.StatusCode == 200
         && response.Content.Headers.ContentType?.MediaType == "text/event-stream";
 
-    /// <summary>Whether an event has what nodes send with its type, if the type is known.</summary>
+    /// <summary>
+    /// Whether a watch event has the fields that nodes send for its type. Other types need only be objects.
+    /// </summary>
     public static bool IsEvent(string type, JsonElement data) => type switch
     {
         "put" or "delete" or "expire" or "gap" =>
@@ -71,7 +73,7 @@ internal static class AnswerOrigin
         _ => data.ValueKind == JsonValueKind.Object,
     };
 
-    /// <summary>Whether the headers have what only nodes send, besides the ETag.</summary>
+    /// <summary>Whether the response has headers, other than the ETag, that identify it as a node's.</summary>
     public static bool AreMarked(HttpResponseHeaders headers)
     {
         return Are(Mark, Store)
@@ -93,7 +95,10 @@ internal static class AnswerOrigin
                 : null;
     }
 
-    /// <summary>Web servers number their pages too, so an ETag alone does not show that this is a value.</summary>
+    /// <summary>
+    /// Whether the content is HTML. Web servers use numeric ETags too, so for HTML an ETag alone does not prove that a
+    /// node sent it.
+    /// </summary>
     private static bool IsPage(string? contentType) =>
         contentType?.StartsWith("text/html", StringComparison.OrdinalIgnoreCase) == true;
 
@@ -126,7 +131,9 @@ internal static class AnswerOrigin
         };
     }
 
-    /// <summary>Whether it is one whole JSON object with these members. The type None stands for any.</summary>
+    /// <summary>
+    /// Whether the body is one complete JSON object with these properties. The type None matches any type.
+    /// </summary>
     private static bool Has(ReadOnlySpan<byte> body, params ReadOnlySpan<(string Name, JsonTokenType Type)> members)
     {
         var reader = new Utf8JsonReader(body, Deep);
@@ -175,13 +182,13 @@ internal static class AnswerOrigin
         && member.ValueKind == kind;
 }
 
-/// <summary>What answered at the address of a node without being one, for messages.</summary>
+/// <summary>Describes, for error messages, a response that did not come from a node.</summary>
 internal static partial class ForeignAnswer
 {
     /// <summary>The most characters that are quoted: enough to recognize a page or a program.</summary>
     private const int MaxLength = 80;
 
-    /// <summary>Titles are at the beginning of a page.</summary>
+    /// <summary>How many bytes at the start of a response are searched for an HTML title.</summary>
     private const int Searched = 16 * 1024;
 
     /// <summary>Names the address and what was answered there; a redirect with its target.</summary>
@@ -203,7 +210,7 @@ internal static partial class ForeignAnswer
         return $"answered {reply.Status} {what}";
     }
 
-    /// <summary>On one line.</summary>
+    /// <summary>Collapses text to one line, and truncates it for quoting.</summary>
     private static string Short(string text)
     {
         var line = Blanks().Replace(text, " ").Trim();

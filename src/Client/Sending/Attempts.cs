@@ -4,7 +4,9 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>Makes single attempts, and reports for each whether it may have taken effect.</summary>
+/// <summary>
+/// Sends single HTTP requests without retries, and reports for each whether it may have taken effect.
+/// </summary>
 internal sealed class Attempts : IDisposable
 {
     private static readonly TimeSpan ProxyPause = TimeSpan.FromSeconds(1);
@@ -54,7 +56,7 @@ internal sealed class Attempts : IDisposable
         Server server, KvRequest request, CancellationToken cancellation) =>
         _http.SendAsync(ToMessage(server, request), cancellation);
 
-    /// <summary>An answer, or how the attempt to get one failed.</summary>
+    /// <summary>Sends the request once, and returns either the reply or the failure.</summary>
     private async Task<(KvReply? Reply, Attempt<KvReply>? Failure)> SendAsync(
         Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation,
         Func<Server, bool>? isLost = null)
@@ -68,7 +70,7 @@ internal sealed class Attempts : IDisposable
         {
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);
-            // A handler that follows redirects makes a GET of a POST.
+            // A changed method means that the handler followed a redirect, which turns a POST into a GET.
             return (message.Method == request.Method ? reply : reply with { Location = message.RequestUri }, null);
         }
         catch (Exception e) when (IsFailure(e))
@@ -101,7 +103,8 @@ internal sealed class Attempts : IDisposable
         await SendAsync(server, question, maxWait, cancellation).ConfigureAwait(false) is ({ } reply, _)
         && AnswerOrigin.Has(question, reply);
 
-    /// <param name="reply">From a node, or in the form of a node's answer.</param>
+    /// <summary>Decides by its status code whether a reply is final, or the request should be retried.</summary>
+    /// <param name="reply">A node's reply, or a proxy's refusal that was converted to the same format.</param>
     private static Attempt<KvReply> Classify(KvReply reply) => reply.Status switch
     {
         503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter)
@@ -113,7 +116,10 @@ internal sealed class Attempts : IDisposable
         _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded) { FailedCondition = reply.Status is 404 or 412 },
     };
 
-    /// <summary>A proxy may have passed a change on to a node, and replaced the answer.</summary>
+    /// <summary>
+    /// Classifies a response that is not from a node. The outcome of a change is then unknown, because a proxy may have
+    /// forwarded it and replaced the response.
+    /// </summary>
     private static Attempt<KvReply> OfForeignServer(KvRequest request, KvReply reply)
     {
         var reason = ForeignAnswer.Describe(reply);
@@ -143,16 +149,19 @@ internal sealed class Attempts : IDisposable
     }
 
     /// <summary>
-    /// Whether an exception means that there is no answer. Handlers of users throw their own; a client that was
-    /// disposed does not try again.
+    /// Whether an exception counts as a failed attempt. Nearly any type does, because custom handlers throw their own.
+    /// Disposal does not, because a disposed client must not retry.
     /// </summary>
     public static bool IsFailure(Exception e) => e is not (OutOfMemoryException or ObjectDisposedException);
 
-    /// <summary>An exception with the token that the caller passed, not with one that is linked to it.</summary>
+    /// <summary>Creates a cancellation exception that carries the caller's token instead of a linked one.</summary>
     public static TaskCanceledException Canceled(Exception e, CancellationToken cancellation) =>
         new("The operation was canceled.", e, cancellation);
 
-    /// <param name="isRedirected">A handler followed a redirect: the request was sent, if only to get it.</param>
+    /// <summary>Classifies an exception by whether the request may have been sent.</summary>
+    /// <param name="isRedirected">
+    /// Whether the handler followed a redirect, in which case the original request was sent.
+    /// </param>
     private Attempt<KvReply> FailureOf(Exception e, bool isRedirected) => e switch
     {
         HttpRequestException http when NeverSent(http) && !isRedirected => new Attempt<KvReply>.Refused(ReasonOf(http))
@@ -161,7 +170,7 @@ internal sealed class Attempts : IDisposable
                 ? FailureCause.ConnectionRefused
                 : FailureCause.Other,
         },
-        // The same exception means in any other handler that an answer took too long.
+        // In our own handler this is the connect timeout. In any other, it may be a response timeout.
         OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler =>
             new Attempt<KvReply>.Refused("no connection within 2 s"),
         // HttpClient throws a SocketException if a connection ends in the moment in which it is established.
@@ -192,7 +201,9 @@ internal sealed class Attempts : IDisposable
     private TimeSpan? RetryAfter(RetryConditionHeaderValue? header) =>
         header?.Delta ?? (header?.Date is { } date ? date - _time.GetUtcNow() : null);
 
-    /// <summary>The type exactly as stored: parsed and formatted again, it might be a different text.</summary>
+    /// <summary>
+    /// Returns the raw Content-Type header. Parsing and formatting it could alter the stored media type.
+    /// </summary>
     private static string? ContentType(HttpContentHeaders headers) =>
         headers.NonValidated.TryGetValues("Content-Type", out var values) ? values.ToString() : null;
 

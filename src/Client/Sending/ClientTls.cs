@@ -6,14 +6,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OrleansKv.Client;
 
-/// <summary>Opens the connections of a client that has a CA file, each with the file as it is then.</summary>
+/// <summary>Opens connections for a client with a CA file, and reloads that file for each TLS connection.</summary>
 /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
 internal sealed class ClientTls(string caFile, Access access)
 {
     private readonly ReloadedFile<X509Certificate2Collection> _authorities =
         new(caFile, content => new CertificateFile($"The CA file {caFile}", content).Certificates());
 
-    /// <summary>The last refusal of each node, so that its retries do not flood the log.</summary>
+    /// <summary>The last certificate problem logged for each node, so that retries do not flood the log.</summary>
     private readonly ConcurrentDictionary<string, string> _refusals = new();
 
     /// <exception cref="AuthenticationException">The node's certificate was refused; the message says why.</exception>
@@ -51,7 +51,7 @@ internal sealed class ClientTls(string caFile, Access access)
         };
     }
 
-    /// <returns>Null if the certificate is trusted.</returns>
+    /// <returns>Why the node's certificate is rejected, or null if it is trusted.</returns>
     private string? ProblemOf(
         Uri node, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection authorities)
     {
@@ -67,7 +67,10 @@ internal sealed class ClientTls(string caFile, Access access)
         return $"its certificate is refused: {problem}. {_authorities.Problem ?? $"The CA file is {caFile}"}";
     }
 
-    /// <summary>Throws instead of returning false, after which .NET would only say that a callback refused.</summary>
+    /// <summary>
+    /// Accepts a certificate that has no problem, and otherwise warns and throws. If it returned false, .NET would
+    /// report only that a callback rejected the certificate.
+    /// </summary>
     private bool Accept(Uri node, string? problem)
     {
         if (problem is null)

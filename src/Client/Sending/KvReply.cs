@@ -1,6 +1,7 @@
 namespace OrleansKv.Client;
 
-/// <param name="Revision">From the ETag.</param>
+/// <summary>An HTTP response, with its body and the headers that the client uses.</summary>
+/// <param name="Revision">The revision in the ETag, if there is one.</param>
 internal sealed record KvReply(
     Server Server, int Status, ReadOnlyMemory<byte> Body, string? ContentType, long? Revision,
     TimeSpan? RetryAfter)
@@ -13,18 +14,20 @@ internal sealed record KvReply(
     /// <inheritdoc cref="KvRequest.Received"/>
     public string? Received { get; init; }
 
-    /// <summary>The node closes the connection after it, as it does while it stops.</summary>
+    /// <summary>Whether the node closes the connection after this response, as it does while shutting down.</summary>
     public bool IsLast { get; init; }
 
-    /// <summary>The time by which keys expire, which a node sends with its status and with an expiry.</summary>
+    /// <summary>
+    /// The current time on the clock by which keys expire. A node sends it with its status or an expiry.
+    /// </summary>
     public DateTimeOffset? StoreTime { get; init; }
 
     /// <summary>Where a redirect leads.</summary>
     public Uri? Location { get; init; }
 
     /// <summary>
-    /// How the answer to an earlier attempt was lost; null: none was. What this reply refuses, that attempt may have
-    /// done.
+    /// How the response to an earlier attempt was lost, or null if none was. That attempt may have applied a change
+    /// that this reply refuses.
     /// </summary>
     public string? Lost { get; init; }
 

@@ -3,7 +3,7 @@ using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
-/// <summary>One operation, which may take several attempts at several nodes.</summary>
+/// <summary>The HTTP request for one operation, which may take several attempts at several nodes.</summary>
 internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
 {
     public ReadOnlyMemory<byte>? Body { get; init; }
@@ -13,18 +13,22 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     public string? IfNoneMatch { get; init; }
     public string? LastEventId { get; init; }
 
-    /// <summary>The application whose keys it means; null: that of the client, if it has one.</summary>
+    /// <summary>
+    /// The application to which the request is scoped. If null, the client's application applies, if any.
+    /// </summary>
     public string? Application { get; init; }
 
-    /// <summary>Whether a body is what nodes answer, for a format that the client does not know.</summary>
+    /// <summary>
+    /// An optional check that a response body is from a node, for formats that this library does not know.
+    /// </summary>
     public Func<ReadOnlySpan<byte>, bool>? IsAnswer { get; init; }
 
     /// <summary>Seconds until the key expires.</summary>
     public double? Ttl { get; init; }
 
     /// <summary>
-    /// Every attempt carries the same one, so that a node recognizes the retry. A change without one is never sent
-    /// again after its answer was lost.
+    /// The key by which a node recognizes retries; it is the same in every attempt. By default, a change without one is
+    /// not retried after a lost response.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
@@ -34,16 +38,18 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>When a node received the first attempt, if its answer said so.</summary>
     public string? Received { get; init; }
 
-    /// <summary>The answer is the stored bytes.</summary>
+    /// <summary>Whether the response body is the stored bytes, without a JSON envelope.</summary>
     public bool IsRaw { get; init; }
 
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 
-    /// <summary>What retrying it does, for a change or a batch: that depends on the conditions.</summary>
+    /// <summary>
+    /// Overrides how safely the request can be retried. For changes, that depends on their conditions.
+    /// </summary>
     public Repetition? RepeatedAs { get; init; }
 
-    /// <summary>What retrying it does after a lost answer.</summary>
+    /// <summary>Whether and why the request is safe to retry after a lost response.</summary>
     public Repetition Repetition => RepeatedAs switch
     {
         { } said => said,
@@ -52,14 +58,17 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         _ => Repetition.InWindow,
     };
 
-    /// <summary>This request for the keys of an application, or unchanged if it is about the cluster itself.</summary>
-    /// <param name="application">Null: none.</param>
+    /// <summary>Returns this request scoped to an application, or unchanged if it concerns the whole cluster.</summary>
+    /// <param name="application">The client's application, if any. The request's own takes precedence.</param>
     public KvRequest ForApplication(string? application) =>
         (Application ?? application) is { } name && !IsAboutCluster
             ? this with { PathAndQuery = $"/{Applications.Prefix}{name}{PathAndQuery}" }
             : this;
 
-    /// <summary>What is not named here stays within the application, where an unknown path is refused.</summary>
+    /// <summary>
+    /// Whether the path is a cluster-wide endpoint. All other paths are scoped to the application, where an unknown one
+    /// is refused.
+    /// </summary>
     private bool IsAboutCluster => PathAndQuery.Split('?')[0] is "/" or "/_/apps" or "/_/cluster" or "/_/tokens"
         or "/_/verify" or "/_/metrics" or "/_/health/live" or "/_/health/ready";
 
@@ -78,8 +87,8 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         Add(message, "Idempotency-Received", Received);
         Add(message, "Last-Event-ID", LastEventId);
         if (Method == HttpMethod.Get) return message;
-        // Even if it is empty: a request without content is sent again by SocketsHttpHandler itself when its connection
-        // ends without an answer, although it may have been carried out.
+        // Always set content, even if it is empty. SocketsHttpHandler silently repeats a request without content when
+        // the connection closes before a response, although the request may have been carried out.
         message.Content = new ReadOnlyMemoryContent(Body ?? default);
         // Unparsed, because the type is stored as written.
         if (ContentType is not null)

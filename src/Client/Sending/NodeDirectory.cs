@@ -8,19 +8,23 @@ namespace OrleansKv.Client;
 
 /// <summary>Learns the nodes of a cluster from its status, in the background. No operation waits for it.</summary>
 /// <remarks>
-/// Behind an address translation, the address that a node calls its own may lead nowhere, or to another cluster. So an
-/// address is used only after that node of this cluster has answered there. It has the scheme of the address at which
-/// it was learned: with TLS, nothing is sent to it before the CA has vouched for its host.
+/// Behind NAT, the address that a node advertises may lead nowhere, or to another cluster. So an address is used only
+/// after the expected node of this cluster has answered there. It inherits the scheme of the address at which it was
+/// learned, so with TLS nothing is sent before the host's certificate is verified.
 /// </remarks>
-/// <param name="given">The addresses of the user.</param>
+/// <param name="given">The addresses that the user configured.</param>
 /// <param name="changed">Called after each new view, by one thread at a time.</param>
 internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> given, Action<KnownNodes> changed)
     : IDisposable
 {
-    /// <summary>An idle client must see new nodes before the old ones are gone.</summary>
+    /// <summary>
+    /// How often the status is fetched. Even an idle client must see new nodes before the old ones are gone.
+    /// </summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
-    /// <summary>However many operations fail.</summary>
+    /// <summary>
+    /// The minimum time between two refreshes, however many operations fail, and the shortest pause between probes.
+    /// </summary>
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
@@ -45,32 +49,37 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
     public KnownNodes View => _view;
 
-    /// <summary>Whether it is the status of a cluster that has been formed.</summary>
+    /// <summary>Whether a status comes from a formed cluster: it has a cluster id, and names all its nodes.</summary>
     public static bool IsComplete([NotNullWhen(true)] ClusterStatus? status) =>
         status is { ClusterId: not null, Nodes: { } nodes } && nodes.All(node => node?.Node is not null);
 
     /// <summary>Asks for the status periodically from now on.</summary>
-    /// <returns>False if it did so already.</returns>
+    /// <returns>False if polling has already started, or the directory is disposed.</returns>
     public bool Start()
     {
         if (_timer is not null) return false;
         lock (_gate)
         {
             if (_timer is not null || _isDisposed) return false;
-            // Weakly, so that a client that is not disposed is still collected.
+            // The timer holds a weak reference, so that a client that is never disposed can still be collected.
             var self = new WeakReference<NodeDirectory>(this);
             _timer = Tick(self, _time);
             return true;
         }
     }
 
-    /// <summary>Begins with a status that was saved earlier. Its nodes are asked if no given one answers.</summary>
+    /// <summary>
+    /// Seeds the directory with a saved status, whose nodes are tried if no configured address answers.
+    /// </summary>
     public void Recall(ClusterStatus status)
     {
         lock (_gate) List(given[0], _status = status);
     }
 
-    /// <summary>An attempt at this server failed, or it is stopping: it gets no keys until it is ready again.</summary>
+    /// <summary>
+    /// Records that a server failed an attempt or is stopping, and refreshes the status. The server is not preferred
+    /// for the keys that it owns until it is ready again.
+    /// </summary>
     public void Failed(Server server)
     {
         lock (_gate)
@@ -85,7 +94,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         _ = RefreshAsync(doubted: server);
     }
 
-    /// <summary>For a server that is slow to answer. If it is not known to be lost, another is asked.</summary>
+    /// <summary>
+    /// Checks whether a server that is slow to answer is known to be down. If not, asks another node for a fresh status
+    /// in the background.
+    /// </summary>
     /// <returns>Whether the other nodes do not reach it either.</returns>
     public bool IsLost(Server server)
     {
@@ -94,7 +106,8 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         return false;
     }
 
-    /// <param name="doubted">Is asked last.</param>
+    /// <summary>Starts fetching the cluster status, unless a refresh is running or has just begun.</summary>
+    /// <param name="doubted">A server that may be down, and is therefore asked last.</param>
     /// <returns>The refresh in progress, or the one that has just ended. It does not fail.</returns>
     public Task RefreshAsync(Server? doubted = null)
     {
@@ -152,7 +165,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         }
     }
 
-    /// <summary>The addresses of a balancer come first, and those of the nodes only if it fails.</summary>
+    /// <summary>
+    /// Returns the servers to ask for the status, in order. If the configured addresses are a load balancer's, they
+    /// come first, and the nodes are asked directly only if it fails.
+    /// </summary>
     private Server[] Sources()
     {
         lock (_gate)
@@ -167,7 +183,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         }
     }
 
-    /// <returns>Null if no node answers there with its status.</returns>
+    /// <returns>The cluster status, or null if no node at this address returns a complete one.</returns>
     private async Task<ClusterStatus?> AskAsync(Server server)
     {
         try
@@ -197,6 +213,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             && await IsSameHostAsync(called.DnsSafeHost, listed.DnsSafeHost).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Updates the known nodes from a server's status, unless it is outdated or from the wrong cluster.
+    /// </summary>
     /// <returns>False if another server must be asked.</returns>
     private bool Take(Server server, ClusterStatus status, bool isNode)
     {
@@ -227,7 +246,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         return status.Ready;
     }
 
-    /// <summary>Nodes without a vote are listed too: they may have one when all others are gone.</summary>
+    /// <summary>
+    /// Records the nodes that a status lists. Those without a vote are included, because they may be the voters by the
+    /// time all the others are gone.
+    /// </summary>
     private void List(Server source, ClusterStatus status)
     {
         var listed = new HashSet<string>();
@@ -236,7 +258,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             if (ServerOf(source, row) is not { } server || !NodeId.TryParse(row.Node, out var id)) continue;
             if (!_nodes.TryGetValue(row.Node, out var node) || node.Server.Address != server.Address)
                 _nodes[row.Node] = node = new(id, given.FirstOrDefault(s => s.Address == server.Address) ?? server);
-            // What a node without a majority says about the others is about itself.
+            // A node without a majority may itself be cut off, so ignore its view of the others.
             if (status.Ready) node.Note(row);
             listed.Add(row.Node);
         }
@@ -282,10 +304,13 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         ? Server.FromAddress($"{(source.IsEncrypted ? "https" : "http")}://{address}")
         : null;
 
-    /// <summary>A listed node. Guarded by the lock of the directory.</summary>
+    /// <summary>The client's state for one node in the cluster status. Guarded by the directory's lock.</summary>
     private sealed class Node(NodeId id, Server server)
     {
-        /// <summary>After a change of nodes, they are unreachable for each other until they have reconnected.</summary>
+        /// <summary>
+        /// How long a node may be unreachable before it counts as lost. Nodes need a moment to reconnect after the
+        /// voters change.
+        /// </summary>
         private const double ReconnectSeconds = 1;
 
         private string? _state;
@@ -299,20 +324,27 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         /// <summary>Whether the node has answered at its address.</summary>
         public bool IsKnown { get; set; }
 
-        /// <summary>It said so to this client, and no attempt has failed since.</summary>
+        /// <summary>
+        /// Whether the node has reported to this client that it is ready, and no attempt has failed since.
+        /// </summary>
         public bool IsReady { get; set; }
 
         public bool IsProbed { get; set; }
 
         public bool IsVoter { get; private set; }
 
-        /// <summary>A new node counts before its change ends: by then, all others may be gone.</summary>
+        /// <summary>
+        /// Whether the cluster reports the node as a running voter. A joining node counts too, because all the others
+        /// may be gone by the time it has joined.
+        /// </summary>
         public bool IsUp => IsVoter && _state is "self" or "up" or "joining";
 
-        /// <summary>Whether attempts that wait for it are given up.</summary>
+        /// <summary>
+        /// Whether the other nodes cannot reach this node, so that attempts waiting for it are abandoned.
+        /// </summary>
         public bool IsLost { get; private set; }
 
-        /// <summary>What the cluster says about it.</summary>
+        /// <summary>Updates this node's state from its row in the cluster status.</summary>
         public void Note(NodeStatus row)
         {
             var wasUp = IsUp;
@@ -323,7 +355,8 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             IsReady &= !isAway;
         }
 
-        /// <param name="answer">At its address; null if there was none.</param>
+        /// <summary>Records the result of asking this node for its status.</summary>
+        /// <param name="answer">The status returned at the node's address; null if there was none.</param>
         public void Note(ClusterStatus? answer, string? cluster, TimeProvider time)
         {
             if (answer is null) Pause(time);
@@ -331,7 +364,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             else (IsKnown, IsReady, _pause) = (true, answer.Ready, TimeSpan.Zero);
         }
 
-        /// <summary>Another node answers at its address.</summary>
+        /// <summary>
+        /// Stops using this address, because a different node answered there, and delays the next probe.
+        /// </summary>
         public void Refuse(TimeProvider time)
         {
             IsKnown = false;

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Client;
 
-/// <summary>The text of an answer that is not a success.</summary>
+/// <summary>Extracts the message and the problem type from an error response.</summary>
 internal static class ProblemText
 {
     public const string TypePrefix = "urn:orleanskv:";
@@ -16,7 +16,9 @@ internal static class ProblemText
         return text.Length == 0 ? $"{reply.Server.Name} answered {reply.Status}" : text;
     }
 
-    /// <summary>"value-too-long" and the like; null if it is not a problem type of this store.</summary>
+    /// <summary>
+    /// Returns the problem type, such as "value-too-long"; null if the body is not an error of this store.
+    /// </summary>
     public static string? TypeOf(ReadOnlyMemory<byte> body) => ShortType(Member(body, "type"));
 
     public static string? ShortType(string? type) =>

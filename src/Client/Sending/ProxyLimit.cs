@@ -4,14 +4,16 @@ using System.Text.Json.Nodes;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// A proxy's refusal of a request for its size. Unlike its other answers, this one is final: no node got the whole
-/// request, and a retry would be just as large.
+/// Recognizes that a proxy rejected a request as too large. Unlike other proxy errors, this one is final: no node got
+/// the whole request, and a retry would be just as large.
 /// </summary>
 internal static class ProxyLimit
 {
     private const string Type = "proxy-limit";
 
-    /// <summary>Whether a smaller body might get through.</summary>
+    /// <summary>
+    /// Whether a proxy rejected the request body as too large, so that a smaller one might get through.
+    /// </summary>
     public static bool RefusedBody(KvReply reply) => reply.Status == 413 && ProblemText.TypeOf(reply.Body) == Type;
 
     /// <param name="foreign">An answer that is not from a node.</param>

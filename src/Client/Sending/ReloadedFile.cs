@@ -10,7 +10,9 @@ internal sealed class ReloadedFile<T>
     private readonly string _path;
     private readonly Func<byte[], T> _parse;
 
-    /// <summary>A pipe, such as a shell's process substitution, can be read only once.</summary>
+    /// <summary>
+    /// Whether the path is a pipe, such as a shell's process substitution, which can be read only once.
+    /// </summary>
     private readonly bool _isPipe;
 
     private byte[] _content;
@@ -31,7 +33,8 @@ internal sealed class ReloadedFile<T>
     /// <summary>Why the last reload kept the earlier content; null if the file could be used.</summary>
     public string? Problem { get; private set; }
 
-    /// <param name="warn">Gets a problem once, when it appears.</param>
+    /// <summary>Reads the file again, and returns its last valid content.</summary>
+    /// <param name="warn">Called once for each new problem with the file.</param>
     public T Reload(Action<string>? warn)
     {
         if (_isPipe) return Value;
@@ -39,7 +42,7 @@ internal sealed class ReloadedFile<T>
         {
             try
             {
-                // The content is compared: a copy may keep its date, and Kubernetes only exchanges a link.
+                // Compare content, not dates: a copy may keep its date, and Kubernetes only swaps a symbolic link.
                 var content = Read(out _);
                 if (!content.AsSpan().SequenceEqual(_content)) Value = _parse(content);
                 _content = content;

@@ -4,12 +4,12 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Client;
 
 /// <summary>A node, as known to a client.</summary>
-/// <param name="Name">"A", or the address if it is not in a cluster file.</param>
+/// <param name="Name">The node's name in a cluster file, such as "A"; otherwise its host and port.</param>
 internal sealed partial record Server(string Name, string Address)
 {
     public bool IsEncrypted => Address.StartsWith("https://", StringComparison.Ordinal);
 
-    /// <summary>False for "A", the name of a node in a cluster file.</summary>
+    /// <summary>Whether the name is the host and port, rather than a name from a cluster file, such as "A".</summary>
     public bool IsNamedByAddress => Address.EndsWith($"//{Name}", StringComparison.Ordinal);
 
     /// <summary>
@@ -42,14 +42,18 @@ internal sealed partial record Server(string Name, string Address)
             ? url
             : null;
 
-    /// <summary>All before the last @; a password that was cut at the comma of a list; a query.</summary>
+    /// <summary>
+    /// Matches the parts of an address that may be secret: everything before the last @, the start of a password that
+    /// was split at a comma in an address list, and the query string.
+    /// </summary>
     [GeneratedRegex(
         @"^(?<kept>\w+://)?.*(?=@)|^(?<kept>\w+://[^/:\[]*:)(?!\d*(/|$)).*|(?<kept>\?).+",
         RegexOptions.ExplicitCapture | RegexOptions.Singleline)]
     private static partial Regex Secrets();
 }
 
-/// <param name="Servers">In the order in which they are tried.</param>
+/// <summary>The servers to which a command may be sent.</summary>
+/// <param name="Servers">The servers, in the order in which they are tried.</param>
 /// <param name="Failover">The user did not name a server: any of them may answer.</param>
 internal sealed record ServerChoice(IReadOnlyList<Server> Servers, bool Failover)
 {
@@ -58,7 +62,7 @@ internal sealed record ServerChoice(IReadOnlyList<Server> Servers, bool Failover
 }
 
 /// <summary>
-/// Addresses of keys: every byte outside RFC 3986's unreserved set is percent-encoded, '/' included.
+/// Builds the URLs of keys. Every byte outside RFC 3986's unreserved set is percent-encoded, even '/'.
 /// </summary>
 internal static class KeyAddress
 {
@@ -69,12 +73,18 @@ internal static class KeyAddress
     private static readonly SearchValues<char> Harmless =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~:@/");
 
-    /// <remarks>The path of a legacy key may be that of an endpoint.</remarks>
+    /// <summary>
+    /// Returns the relative URL of a key, with the key in the path if that is safe, or else in the query.
+    /// </summary>
+    /// <remarks>
+    /// A legacy key, whose name is now reserved, goes in the query: its path could match an endpoint.
+    /// </remarks>
     public static string Path(Key key) =>
         SurvivesProxies(key.Text) && !key.IsLegacy ? "/" + Uri.EscapeDataString(key.Text) : ByName(key);
 
     /// <summary>
-    /// For POST: the path of a key named "clear" would delete everything.
+    /// Returns the URL for a POST to a key. The key goes in the query, because with a key named "clear" in the path,
+    /// the request would delete everything.
     /// </summary>
     public static string ForPost(Key key, string query) => With(ByName(key), query);
 
@@ -85,9 +95,10 @@ internal static class KeyAddress
     public static Uri At(Server server, string pathAndQuery) => new(server.Address + pathAndQuery, AsWritten);
 
     /// <summary>
-    /// Escapes do not protect a path, because proxies decode it first. Then they merge slashes and resolve dots; some
-    /// also trim dots and spaces, cut at ';', read '\' as '/', or decode again. They leave a query alone. Plain keys
-    /// still go into the path, because the rules and logs of proxies use it.
+    /// Whether a key passes through proxies unchanged as a URL path. Escapes do not protect a path, because proxies
+    /// decode it first. Then they merge slashes and resolve dots; some also trim dots and spaces, cut at ';', read '\'
+    /// as '/', or decode again. They leave a query alone. Plain keys still go into the path, because the rules and logs
+    /// of proxies use it.
     /// </summary>
     private static bool SurvivesProxies(ReadOnlySpan<char> key)
     {

@@ -9,15 +9,18 @@ namespace OrleansKv.Client;
 internal sealed class TokenFileHandler(
     HttpMessageHandler inner, TokenFile file, TimeProvider time, Action<string>? warn) : DelegatingHandler(inner)
 {
-    /// <summary>With the new token, the old one, and the new one again if the node has learned it meanwhile.</summary>
+    /// <summary>
+    /// The most times a request is sent: with the new token, with the old one, and with the new one again in case the
+    /// node has learned it meanwhile.
+    /// </summary>
     private const int MaxSends = 3;
 
     /// <summary>The file is read at most this often, unless a token is refused.</summary>
     private static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a replaced token is still tried: the file may be written before every node knows the new token. After
-    /// that, a wrong token must show, or it would only at the revocation of the old one.
+    /// How long a replaced token is still tried, because the file may be written before every node knows the new one.
+    /// The limit exposes a wrong new token early, instead of when the old one is revoked.
     /// </summary>
     private static readonly TimeSpan Overlap = TimeSpan.FromSeconds(10);
 
@@ -54,7 +57,7 @@ internal sealed class TokenFileHandler(
         }
     }
 
-    /// <returns>Null if no other token is worth a try.</returns>
+    /// <returns>A token to try instead of the refused one, or null if there is none.</returns>
     private string? OtherThan(string refused)
     {
         lock (_gate)

@@ -6,13 +6,16 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class DeliveredRevisions
 {
-    /// <summary>Bounds two generations, of which the older is dropped whole. A forgotten key may repeat.</summary>
+    /// <summary>
+    /// The most keys in each of the two dictionaries. When the recent one is full, it replaces the older one. Revisions
+    /// of a key that is forgotten in this way may be delivered again.
+    /// </summary>
     private const int GenerationKeys = 32 * 1024;
 
     private Dictionary<string, long> _recent = [];
     private Dictionary<string, long> _older = [];
 
-    /// <summary>Records a change or a gap.</summary>
+    /// <summary>Records that a revision of a key is being delivered, as a change or as a gap in its history.</summary>
     /// <returns>False if this revision or a later one was delivered before.</returns>
     public bool TryAdd(string key, long revision)
     {
@@ -38,6 +41,8 @@ internal sealed class DeliveredRevisions
         };
     }
 
-    /// <summary>Forgets everything, because the receiver discards what it knows.</summary>
+    /// <summary>
+    /// Forgets all delivered revisions. Called on a resync, when the consumer discards its state too.
+    /// </summary>
     public void Clear() => (_older, _recent) = ([], []);
 }

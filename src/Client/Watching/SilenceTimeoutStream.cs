@@ -57,7 +57,7 @@ internal sealed class SilenceTimeoutStream(
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    /// <summary>An event ends with an empty line.</summary>
+    /// <summary>Records whether the bytes read so far end with an empty line, which terminates an event.</summary>
     private void NoteEnd(ReadOnlySpan<byte> read)
     {
         var beforeLast = read.Length > 1 ? read[^2] : _last;

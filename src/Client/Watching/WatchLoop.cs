@@ -4,18 +4,23 @@ using System.Text.Json;
 
 namespace OrleansKv.Client;
 
-/// <summary>A step of a watch.</summary>
+/// <summary>
+/// An item that the watch loop yields: an event from the server, or a change in the connection's state.
+/// </summary>
 internal abstract record WatchStep
 {
     /// <summary>The server accepted the watch.</summary>
     public sealed record Opened(Server Server) : WatchStep;
 
+    /// <summary>The server sent an event.</summary>
     /// <param name="Data">The JSON as it was sent; valid until the next step.</param>
-    /// <param name="Token">Resumes after this event.</param>
+    /// <param name="Token">The token with which a watch resumes after this event.</param>
     public sealed record Event(string Kind, JsonElement Data, string? Token) : WatchStep;
 
-    /// <summary>Everything that exists follows, because changes may have been missed.</summary>
-    /// <param name="TokenRejected">False if the reason is an incomplete snapshot.</param>
+    /// <summary>The watch restarts with a full snapshot, because changes may have been missed.</summary>
+    /// <param name="TokenRejected">
+    /// True if the server rejected the resume token; false if a snapshot was interrupted.
+    /// </param>
     public sealed record Restarted(string Reason, bool TokenRejected) : WatchStep;
 
     /// <summary>The connection failed or broke; another server is tried next.</summary>
@@ -25,7 +30,9 @@ internal abstract record WatchStep
     /// <summary>No server will accept such a watch.</summary>
     public sealed record Rejected(KvReply Reply) : WatchStep;
 
-    /// <summary>The server has ignored the request for histories. With such a node, a cluster keeps none.</summary>
+    /// <summary>
+    /// The server is too old to watch histories. A cluster with such a node keeps no histories at all.
+    /// </summary>
     public sealed record Unsupported : WatchStep;
 }
 
@@ -44,7 +51,9 @@ internal sealed class WatchLoop(
     Attempts attempts, WatchTiming timing, TimeProvider time, Random random, Func<Server> current,
     Action<Server> leave, string prefix, WatchOptions options)
 {
-    /// <summary>A proxy's Retry-After may be hours, and a watch has no deadline that would bound it.</summary>
+    /// <summary>
+    /// The longest Retry-After that a watch honors. A proxy may ask for hours, and a watch has no deadline.
+    /// </summary>
     private static readonly TimeSpan LongestRetryAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>The servers that refused the watch with a Retry-After, by address.</summary>
@@ -84,7 +93,8 @@ internal sealed class WatchLoop(
                             if (IsNew(items.Current.EventType, data.RootElement))
                                 yield return new WatchStep.Event(
                                     items.Current.EventType, data.RootElement, TokenOf(items.Current));
-                        // Only now: an event that the caller did not process is delivered again.
+                        // Advance the position only after the yield, so that an event that the caller did not process
+                        // is delivered again.
                         Note(items.Current);
                     }
                 }
@@ -96,7 +106,9 @@ internal sealed class WatchLoop(
         }
     }
 
-    /// <summary>A Retry-After concerns only the server that sent it: the others are tried without that wait.</summary>
+    /// <summary>
+    /// Waits for the rest of this server's Retry-After, if it sent one. Other servers are not delayed by it.
+    /// </summary>
     private Task HonorRetryAfterAsync(Server server, CancellationToken cancellation)
     {
         if (!_refusals.Remove(server.Address, out var refusal)) return Task.CompletedTask;
@@ -211,14 +223,17 @@ internal sealed class WatchLoop(
         if (item.EventType == "synced") _snapshot = false;
     }
 
-    /// <summary>A heartbeat is no event, but has the newest token: everything before it has been delivered.</summary>
+    /// <summary>
+    /// Advances the resume token to that of the latest heartbeat. All events before it have been delivered.
+    /// </summary>
     private void NoteHeartbeat(SseParser<byte[]> parser)
     {
         if (parser.LastEventId.Length > 0) _token = parser.LastEventId;
     }
 
     /// <summary>
-    /// An interrupted snapshot starts again: resumed, it would not report keys deleted after it had delivered them.
+    /// Starts an interrupted snapshot over, and returns a step that says so if part of it was delivered. A resumed
+    /// snapshot would miss the deletion of keys that it had already delivered.
     /// </summary>
     private WatchStep.Restarted? RestartSnapshot()
     {
