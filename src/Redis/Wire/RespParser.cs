@@ -8,38 +8,44 @@ namespace OrleansKv.Redis.Wire;
 /// <param name="Size">The memory that it holds, in bytes.</param>
 /// <param name="Refusal">Why it was skipped; the next request can be read.</param>
 /// <param name="IsInline">It came as a plain line.</param>
+/// <param name="RefusedName">The command name of a refused request, if it had arrived.</param>
 internal readonly record struct RespRequest(
-    byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false);
+    byte[][] Arguments, long Size, CommandException? Refusal = null, bool IsInline = false, byte[]? RefusedName = null);
 
-/// <summary>What follows in the stream cannot be understood: the connection must be closed.</summary>
+/// <summary>A protocol error. The rest of the stream cannot be parsed, so the connection must be closed.</summary>
 internal sealed class RespException(string problem) : Exception($"ERR Protocol error: {problem}");
 
 /// <summary>
 /// Reads requests, as arrays of bulk strings or as plain lines, from bytes that arrive in any pieces. An argument is
 /// copied once, when all of it has arrived: a length that is only claimed costs no memory.
 /// </summary>
-/// <param name="longestArgument">Bytes; a request with a longer one is skipped and refused.</param>
+/// <param name="longestArgument">
+/// The most bytes in one argument. A request with a longer one is skipped and refused.
+/// </param>
 /// <param name="longestRequest">Bytes of all arguments together; a longer request is skipped and refused.</param>
 internal sealed class RespParser(int longestArgument, int longestRequest)
 {
-    /// <summary>The bounds of Redis. Beyond them it closes the connection, and so does this parser.</summary>
+    /// <summary>
+    /// This limit and the next three are those of Redis. As there, exceeding one closes the connection.
+    /// </summary>
     private const int LongestLine = 64 * 1024;
     private const int LongestBulk = 512 * 1024 * 1024;
     private const int AnonymousArguments = 10;
     private const int AnonymousBulk = 16 * 1024;
 
-    /// <summary>What an argument takes in memory besides its bytes.</summary>
+    /// <summary>The estimated bytes of memory overhead for each argument.</summary>
     private const int Overhead = 32;
 
     private const int NoBulk = -1;
 
     private List<byte[]> _arguments = [];
     private CommandException? _refusal;
+    private byte[]? _refusedName;
     private int _missing;
     private int _bulk = NoBulk;
     private long _size;
 
-    /// <summary>The client has yet to authenticate, and needs only short requests for that.</summary>
+    /// <summary>Whether the client has yet to authenticate. Only short requests are accepted until then.</summary>
     public bool IsAnonymous { get; set; }
 
     /// <summary>Whether a part of a request has been consumed.</summary>
@@ -49,7 +55,11 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
     public long Holds(long unconsumed) => _refusal is null && _bulk != NoBulk ? _size + unconsumed : _size;
 
     /// <summary>Drops the unfinished request: its rest is skipped as it arrives.</summary>
-    public void Refuse(CommandException why) => (_refusal, _arguments, _size) = (_refusal ?? why, [], 0);
+    public void Refuse(CommandException why)
+    {
+        if (_arguments is [{ Length: <= RedisLimits.NameBytes } name, ..]) _refusedName = name;
+        (_refusal, _arguments, _size) = (_refusal ?? why, [], 0);
+    }
 
     /// <param name="input">Is advanced past what was consumed, also if no request is complete.</param>
     /// <exception cref="RespException">The input is not RESP.</exception>
@@ -88,8 +98,8 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
         for (; _missing > 0; _missing--)
             if ((_bulk == NoBulk && !TryReadLength(ref reader)) || !TryReadBulk(ref reader))
                 return false;
-        request = new([.. _arguments], _size, _refusal);
-        (_refusal, _size) = (null, 0);
+        request = new([.. _arguments], _size, _refusal, RefusedName: _refusedName);
+        (_refusal, _refusedName, _size) = (null, null, 0);
         if (_arguments.Count > AnonymousArguments) _arguments = [];
         else _arguments.Clear();
         return true;
@@ -139,7 +149,7 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
             _arguments.Add(argument);
             _size += _bulk + Overhead;
         }
-        // With a wrong length, a truncated value would be stored.
+        // Check the terminator: otherwise a wrong length would store a truncated value.
         if (!reader.IsNext("\r\n"u8, advancePast: true)) throw new RespException("invalid CRLF in request");
         _bulk = NoBulk;
         return true;

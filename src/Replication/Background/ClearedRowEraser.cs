@@ -22,12 +22,18 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     /// <summary>The last page had rows to erase.</summary>
     public bool IsErasing { get; private set; }
 
+    /// <summary>Erases the cleared rows among the next page of changes.</summary>
     /// <returns>True if there may be more.</returns>
     public async Task<bool> WalkAsync()
     {
-        var (epoch, rows) = (cluster.Terms.Epoch, store.Count);
+        var epoch = cluster.Terms.Epoch;
+        var rows = store.Count;
         IsErasing = false;
-        if (epoch != _epoch) (_epoch, _walked) = (epoch, 0);
+        if (epoch != _epoch)
+        {
+            _epoch = epoch;
+            _walked = 0;
+        }
         if (IsDone) return false;
         var page = store.Changes(_walked, Page);
         var erased = await Task.WhenAll(page.Select(changed => EraseAsync(changed.Key, epoch)));
@@ -38,14 +44,24 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
             _walked = page[^1].Change;
             return true;
         }
-        // Not earlier: a prepare stores the old entry again, under a newer change.
+        // The walk is done only at the very last change, because a prepare stores an old entry again under a newer
+        // change number.
         Volatile.Write(ref _done, epoch);
         return false;
     }
 
-    private async Task<bool> EraseAsync(Key key, long epoch) =>
-        store.IsKnownToHaveValue(key)
-        || store.Read(key) is not { Entry: { } entry } row || entry.Epoch >= ClearEpochs.Of(key, epoch)
-        || await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster)
-            is Reply.Acceptance;
+    /// <summary>Erases the key's row at this replica if its entry is from before the last clear.</summary>
+    /// <returns>False if the erasure must be tried again.</returns>
+    private async Task<bool> EraseAsync(Key key, long epoch)
+    {
+        if (store.IsKnownToHaveValue(key)) return true;
+        if (store.Read(key) is not { Entry: { } entry } row) return true;
+
+        // Only a cleared entry may be erased without asking the other voters. A current tombstone may still hide an
+        // older value at one of them (rules R28 and R29).
+        var isCleared = entry.Epoch < ClearEpochs.Of(key, epoch);
+        if (!isCleared) return true;
+        var reply = await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
+        return reply is Reply.Acceptance;
+    }
 }

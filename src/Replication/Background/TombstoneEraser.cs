@@ -53,7 +53,8 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
             var held = Array.ConvertAll(voters, voter => voter.Held[index].Accepted);
             // An absent row does not count, whatever its floor. Its replica may have missed both the value and the
             // delete, and may still store a late copy of the value.
-            if (held.All(ballot => ballot == row.Accepted)) agreed.Add(row);
+            var isHeldByAll = held.All(ballot => ballot == row.Accepted);
+            if (isHeldByAll) agreed.Add(row);
             // A higher ballot means that the key is in use again, and catch-up replaces the tombstone here.
             else if (held.Max() <= row.Accepted) lacking.Add(row);
         }
@@ -88,7 +89,10 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
         await store.RepairAsync(key);
     }
 
-    /// <summary>Nothing is erased while the voters change: a cancel could bring back a disk that lacks it.</summary>
+    /// <summary>
+    /// Whether all voters are reachable and filled, and no change of voters is in progress. Canceling a change could
+    /// bring back a disk that has missed a tombstone.
+    /// </summary>
     private bool CanErase(Quorum quorum) =>
         !quorum.IsJoint && cluster.Replicas.LinksOf(quorum).All(link => link.IsReachable && !link.IsFilling);
 
