@@ -84,6 +84,7 @@ public sealed class SnapshotMergeTests
         var page = await ReadAsync();
         Assert.Equal(expected, string.Join(", ", Shown(page)));
         Assert.Equal(10, page!.HighestRevision);
+        Assert.Equal(1, page.Disputed); // the keys agree, but the slot does not
         Assert.Empty(_bench.Links[2].Requests);
         Assert.All(_bench.Links[1].Requests, request => Assert.Equal(7, SnapshotOf(request)));
     }

@@ -24,6 +24,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
+    /// <summary>The slots on which the snapshots disagree. A commit in such a slot may never be chosen.</summary>
+    private int _disputedSlots;
+
     /// <summary>What the replicas said with their digests: they say it only once.</summary>
     private bool _wasBusy;
 
@@ -51,7 +54,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
             break;
         }
         return new(
-            records, rest, pages.Max(page => page.HighestRevision), disputed,
+            records, rest, pages.Max(page => page.HighestRevision), disputed + _disputedSlots,
             _wasBusy || pages.Any(page => page.IsBusy));
     }
 
@@ -81,6 +84,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         {
             var keys = new KeySelection(new(name.Text, KeySpan.Above(name.Text)), Descending: false, ShowsSystem: true);
             if (await MergeAsync(keys, 1) is not { } merged) return null;
+            _disputedSlots += merged.Disputed;
             var entry = merged.Winners.SingleOrDefault().Row.Entry;
             (_slots[name], _slotBytes) = (slot = SlotState.Of(entry), _slotBytes + (entry?.Bytes ?? 0));
         }
