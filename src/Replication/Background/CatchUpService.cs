@@ -119,7 +119,9 @@ internal sealed class CatchUpService(
             ? status
             : null;
 
-    /// <summary>The old voters come first, and a slow one last among them; two new disks begin with different ones.</summary>
+    /// <summary>
+    /// The old voters come first, and a slow one last among them; two new disks begin with different ones.
+    /// </summary>
     private bool HasTurn(NodeId peer)
     {
         if (!IsFilling) return true;

@@ -134,7 +134,7 @@ public sealed class NodeStore : INodeStore
     /// </summary>
     private async ValueTask<ReadResult> ReadLocalAsync(Key key, CancellationToken cancellation)
     {
-        if (_replica.Rows.IsCold(key) && !await _replica.Rows.FetchAsync(key, _cluster.Clock, _cluster.Clock.Deadline))
+        if (!await _replica.Rows.EnsureInMemoryAsync(key, _cluster.Clock))
             return new ReadResult.Unavailable(RowFetching.TooSlow.Reason);
         if (_replica.Store.Room < DiskRoom.Full || !_cluster.Replicas.ReachesMajority)
             return _parts.Quorum.ReadLocal(key);

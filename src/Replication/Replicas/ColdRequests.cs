@@ -19,7 +19,9 @@ internal sealed class ColdRequests(
     /// <summary>For each row that is being fetched, the requests of its key in the order of their arrival.</summary>
     private readonly Dictionary<Key, List<ReplicaWork>> _deferred = [];
 
-    /// <summary>Requests whose rows have arrived. They go before all others, which may be later ones of a key.</summary>
+    /// <summary>
+    /// Requests whose rows have arrived. They go before all others, which may be later ones of a key.
+    /// </summary>
     private readonly Queue<ReplicaWork> _fetched = new();
     private long _deferredBytes;
 

@@ -84,7 +84,8 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     }
 
     /// <summary>
-    /// Adds a <see cref="ReplicaWork.Notice"/>, even to a full queue: the requests that wait for it are counted already.
+    /// Adds a <see cref="ReplicaWork.Notice"/>, even to a full queue: the requests that wait for it are counted
+    /// already.
     /// </summary>
     public void AddNotice(ReplicaWork notice)
     {

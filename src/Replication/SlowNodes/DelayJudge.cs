@@ -17,7 +17,9 @@ internal sealed class DelayJudge(long minimum)
     /// <summary>Slow samples that convict. One pause yields at most four before and after it is suspected.</summary>
     private const int ToConvict = 5;
 
-    /// <summary>Samples that keep a conviction up. Half the delay is enough for these, or the verdict would flap.</summary>
+    /// <summary>
+    /// Samples that keep a conviction up. Half the delay is enough for these, or the verdict would flap.
+    /// </summary>
     private const int ToUphold = 3;
 
     /// <summary>
@@ -34,15 +36,25 @@ internal sealed class DelayJudge(long minimum)
     private readonly Queue<double> _ratios = new();
     private int _probation;
     private long _healthyFor = Memory;
+    private long _unsampledFor;
 
     public bool IsSlow => _healthyFor < _probation;
 
+    /// <summary>Whether the samples of the last intervals still support the conviction.</summary>
+    public bool IsAcute => IsSlow && _healthyFor < Window / 2;
+
+    /// <summary>Whether nothing was measured for a whole window.</summary>
+    public bool IsIdle => _unsampledFor >= Window;
+
     /// <summary>Called once in each interval.</summary>
     /// <param name="delay">In microseconds; null if there was nothing to measure.</param>
-    /// <param name="ofMajority">The delay within which a majority stays; null if too few nodes are left to tell.</param>
+    /// <param name="ofMajority">
+    /// The delay within which a majority stays; null if too few nodes are left to tell.
+    /// </param>
     public void Add(long? delay, long? ofMajority)
     {
         _healthyFor++;
+        _unsampledFor = delay is null ? _unsampledFor + 1 : 0;
         if (delay is not { } sample || ofMajority is not { } usual) return;
         var ratio = sample / Math.Max(minimum, (double)Factor * usual);
         if (_ratios.Count == Window) _ratios.Dequeue();

@@ -22,6 +22,12 @@ internal sealed class SlowNodeDetector(
     /// <summary>An owner does not wait for its own commit, which matters only once its rows are far behind.</summary>
     private const long HarmlessCommit = 500;
 
+    /// <summary>
+    /// The microseconds that an idle disk is assumed to need, like a slow network volume. The only node that reads must
+    /// not lose its keys to disks that are no faster.
+    /// </summary>
+    private const long AssumedDiskDelay = 12_500;
+
     /// <summary>Intervals without a majority after which a peer is cut off. One that starts lacks it briefly.</summary>
     private const int CutOffAfter = 3;
 
@@ -100,7 +106,15 @@ internal sealed class SlowNodeDetector(
             LatePeers = SampleAnswers(),
             Reads = SampleDisk(_reads, read, report => report.Reads),
             Commits = SampleDisk(_commits, commits.Durations.TakeMedian(), report => report.Commits),
+            Recovering = FindRecovering(),
         };
+    }
+
+    private NodeSet FindRecovering()
+    {
+        var peers = _answers.Where(peer => peer.Value is { IsSlow: true, IsAcute: false }).Select(peer => peer.Key);
+        var isDiskRecovering = (_reads.IsSlow || _commits.IsSlow) && !_reads.IsAcute && !_commits.IsAcute;
+        return NodeSet.Of(isDiskRecovering ? peers.Append(cluster.Self) : peers);
     }
 
     /// <returns>The peers that answer late.</returns>
@@ -126,10 +140,10 @@ internal sealed class SlowNodeDetector(
         var others = new Dictionary<NodeId, long>();
         foreach (var link in VotingPeers)
             if (link.Speed is { } report)
-                others[link.Node] = kind(report).Microseconds;
+                others[link.Node] = kind(report).Microseconds is > 0 and var known ? known : AssumedDiskDelay;
         var own = (long?)duration?.TotalMicroseconds;
         judge.Add(own, OfMajority(others, without: cluster.Self));
-        return new(own ?? kind(_report).Microseconds, judge.IsSlow);
+        return new(judge.IsIdle ? 0 : own ?? kind(_report).Microseconds, judge.IsSlow);
     }
 
     /// <summary>The longest delay in the fastest majority: what operations would cost without the given node.</summary>

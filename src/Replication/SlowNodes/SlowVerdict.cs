@@ -26,13 +26,20 @@ internal sealed record SlowVerdict(IReadOnlyDictionary<NodeId, string> Reasons)
         while (!fit.IsEmpty)
         {
             // A slow link makes both its ends accuse each other. The name then decides, alike on all nodes.
-            var worst = fit.ToArray().MaxBy(node => (Evidence(node), node));
+            var worst = fit.ToArray().MaxBy(node => (IsAcute(node), Evidence(node), node));
             var rest = fit - NodeSet.Of(worst);
             if (Evidence(worst) == 0 || !quorum.IsMet(rest)) break;
             reasons[worst] = DiskReason(worst) ?? $"it answers {string.Join(", ", Accusers(worst).ToArray())} late";
             fit = rest;
         }
         return new(reasons);
+
+        // Only a minority can be slow, and a node that has recovered must not take the place of one that has not.
+        bool IsAcute(NodeId node)
+        {
+            var judges = DiskReason(node) is null ? Accusers(node) : Accusers(node).With(node);
+            return judges.ToArray().Any(judge => !reports[judge].Recovering.Contains(node));
+        }
 
         // A slow disk delays the requests of every node.
         int Evidence(NodeId node) => DiskReason(node) is null ? Accusers(node).Count : fit.Count - 1;

@@ -155,6 +155,7 @@ internal sealed class SettlingReader(QuorumOperations store, Replica replica, Cl
     /// <returns>The chosen entry; null when the key is proven absent.</returns>
     public async Task<Entry?> RunAsync(Key key, CancellationToken cancellation)
     {
+        while (!await replica.Rows.EnsureInMemoryAsync(key, cluster.Clock)) await PauseAsync(LongPause, cancellation);
         var held = replica.ReadLocal(key);
         while (true)
         {

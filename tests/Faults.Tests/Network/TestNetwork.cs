@@ -121,7 +121,9 @@ internal sealed class TestNetwork : Surroundings, IDisposable
         }
     }
 
-    /// <summary>Adds the time that a packet waits behind others for the same host, or drops it from a full queue.</summary>
+    /// <summary>
+    /// Adds the time that a packet waits behind others for the same host, or drops it from a full queue.
+    /// </summary>
     private Wire Queued(Wire wire, int to, int bytes)
     {
         if (wire.BytesPerSecond == 0) return wire;

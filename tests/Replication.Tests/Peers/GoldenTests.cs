@@ -151,7 +151,7 @@ public sealed class GoldenTests
             {
                 Speed = new() { LatePeers = new(8), Reads = new(7, IsSlow: true), Commits = new(9, IsSlow: false) },
             }),
-            "02" + StatusHex[..^2] + "11" + "08000000" + "0701" + "0900" + "00"
+            "02" + StatusHex[..^2] + "11" + "08000000" + "00000000" + "0701" + "0900" + "00"
         },
         { new PeerReply.Census(3, null), "2C" + "03" + "00" },
         {

@@ -24,6 +24,8 @@ internal static class SlownessMutants
         Slow("one pause makes a node slow", "pauses", new(typeof(DelayJudge), "Add", ">= ToConvict", ">= 2")),
         Slow("a node that relapses returns as soon as the first time", "slow-with-keys",
             new(typeof(DelayJudge), "Add", "2 * _probation", "_probation")),
+        Slow("a node that has recovered takes the place of a slow one", "one-after-another",
+            new(typeof(SlowNodeDetector), "Sample", "Recovering = FindRecovering(),", "")),
         Cold("the writer reads a cold row itself", "EveryRequestFetchesItsRowFirst",
             new(typeof(ColdRequests), "MustWait", "|| isCold(request, work)", "")),
         Cold("a request overtakes one of its key that waits for the row", "AnAcceptFollowsOneThatWaits",

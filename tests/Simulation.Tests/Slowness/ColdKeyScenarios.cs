@@ -53,7 +53,9 @@ internal static class ColdKeyScenarios
         Expect(true, cold() is WriteResult.Committed, "the put of the cold key succeeds");
     }
 
-    /// <summary>A get brings the row into memory between two accepts. The second must still wait for the first.</summary>
+    /// <summary>
+    /// A get brings the row into memory between two accepts. The second must still wait for the first.
+    /// </summary>
     private static void AnAcceptFollowsOneThatWaits(TransactionScript script)
     {
         script.Put(script.X, 1);

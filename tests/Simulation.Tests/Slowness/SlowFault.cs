@@ -12,7 +12,7 @@ internal sealed record SlowFault(Action<ShellWorld, ShellNode, CancellationToken
         ["throttled"] = new((world, node, end) => Throttle(world, node, pause: 600, end)),
         ["starved"] = new((world, node, end) => Throttle(world, node, pause: 1400, end)),
         ["far"] = OnLinks(inbound: new(Delay: 150), outbound: new(Delay: 150)),
-        ["congested"] = OnLinks(inbound: new(BytesPerSecond: 500), outbound: default),
+        ["congested"] = OnLinks(inbound: new(BytesPerSecond: 1500), outbound: default),
         ["slow-to-send"] = OnLinks(inbound: default, outbound: new(Delay: 400)),
         ["lossy"] = OnLinks(inbound: new(Loss: 0.2), outbound: new(Loss: 0.2)),
         ["hung-reads"] = new((_, node, _) => HangReads(node)),

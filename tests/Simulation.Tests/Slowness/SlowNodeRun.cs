@@ -28,6 +28,7 @@ internal sealed class SlowNodeRun
         ["pauses"] = run => run.ANodePausesNowAndThen(),
         ["one-slow-link"] = run => run.OneLinkIsSlow(),
         ["slow-with-keys"] = run => run.ANodeIsSlowOnlyWhileItOwnsKeys(),
+        ["one-after-another"] = run => run.ANodeIsSlowWhileAnotherRecovers(),
         ["any-cut"] = run => run.RandomLinksAreCut(),
     };
 
@@ -129,6 +130,18 @@ internal sealed class SlowNodeRun
             if (_owners[_script.A][^1].Contains(_script.C.Id))
                 _script.C.Process!.Pause(600);
         DemandMoves([_script.A], atMost: 7); // it is away for 10, 20, 40 and then 80 s
+    }
+
+    private void ANodeIsSlowWhileAnotherRecovers()
+    {
+        using var end = new CancellationTokenSource();
+        SlowFault.Throttle(_world, _script.C, pause: 600, end.Token);
+        _script.Pass(NoticeTime);
+        end.Cancel();
+        _script.Pass(NoticeTime);
+        SlowFault.Throttle(_world, _script.B, pause: 600, CancellationToken.None);
+        _script.Pass(NoticeTime);
+        DemandService(_script.A);
     }
 
     private void RandomLinksAreCut()

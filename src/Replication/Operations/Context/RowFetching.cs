@@ -8,6 +8,11 @@ internal static class RowFetching
     public static readonly WriteResult.NotApplied TooSlow =
         new("A node's disk did not complete a read in time. Try again.");
 
+    /// <summary>Fetches the row unless it is in memory, and waits for as long as an operation may take.</summary>
+    /// <returns>False if it is not in memory by then.</returns>
+    public static Task<bool> EnsureInMemoryAsync(this RowFetcher rows, Key key, OperationClock clock) =>
+        rows.IsCold(key) ? rows.FetchAsync(key, clock, clock.Deadline) : Task.FromResult(true);
+
     /// <returns>False if the row is not in memory by the deadline.</returns>
     public static async Task<bool> FetchAsync(this RowFetcher rows, Key key, OperationClock clock, Deadline deadline)
     {

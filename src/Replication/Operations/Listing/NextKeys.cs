@@ -86,8 +86,11 @@ internal sealed class NextKeys(
                     var values = Math.Min((callers.Count + InProgress) << tries, Limits.PageKeys);
                     var page = await ScanAsync(range, values);
                     foreach (var candidate in page?.Keys ?? [])
-                        if (callers.Count > 0 && candidate.IsHeld && TryOffer(keys.Span.From, candidate.Key))
-                            callers.Dequeue().SetResult(candidate.Key);
+                    {
+                        if (callers.Count == 0 || !candidate.IsHeld) continue;
+                        if (!await replica.Rows.EnsureInMemoryAsync(candidate.Key, cluster.Clock)) break;
+                        if (TryOffer(keys.Span.From, candidate.Key)) callers.Dequeue().SetResult(candidate.Key);
+                    }
                     rest = page?.Rest;
                 }
             }

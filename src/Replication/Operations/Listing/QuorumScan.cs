@@ -67,7 +67,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
             var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-            if (await cluster.Replicas.Links[0].AskAsync(ask) is not PeerReply.Ballots own) break;
+            if (await cluster.Replicas.Links[0].AskAsync(ask, cluster) is not PeerReply.Ballots own) break;
             var others = await Majority.AskAsync(
                 cluster, ask, reply => Comparable(reply, own), cluster.Clock.RoundEnd, own);
             if (others is null) break;

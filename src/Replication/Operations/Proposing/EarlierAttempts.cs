@@ -37,7 +37,8 @@ internal static class EarlierAttempts
     /// </summary>
     public static async Task<Recollection> RecallAsync(ClusterContext cluster, IdQuery query, Deadline deadline)
     {
-        var (links, isCutShort) = (cluster.Replicas.Links, false);
+        var links = cluster.Replicas.Links.OrderBy(cluster.Replicas.Avoids).ToArray();
+        var isCutShort = false;
         for (var (turn, useless) = (0, 0); useless < links.Length && !query.Horizon.Covers(query.Mark); turn++)
         {
             useless++;

@@ -46,8 +46,9 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
 
     private async Task<Proposed> FetchAndRunAsync(RowFetcher rows, Key key, ProposerCall call)
     {
-        if (!await rows.FetchAsync(key, cluster.Clock, new(call.Deadline)).OffScheduler())
-            return new(RowFetching.TooSlow, null);
+        // A refusal must reach the sender of a forwarded change in time, or its outcome would be unknown.
+        var latest = new Deadline(Math.Min(call.Deadline, cluster.Clock.Now + (cluster.Timing.Operation / 2)));
+        if (!await rows.FetchAsync(key, cluster.Clock, latest).OffScheduler()) return new(RowFetching.TooSlow, null);
         return await RunWithinBudgetAsync(key, call).OffScheduler();
     }
 

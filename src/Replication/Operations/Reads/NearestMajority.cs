@@ -33,7 +33,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
         using var hedge = After(patience, AskOthersIfNeeded);
         using var limit = After(cluster.Timing.Round, () => _majority.TrySetResult(false));
         Ask(nearest, first);
-        if (await cluster.Replicas.Links[0].AskAsync(InConfiguration(full)) is not T own) return null;
+        if (await cluster.Replicas.Links[0].AskAsync(InConfiguration(full), cluster) is not T own) return null;
         lock (_answers) _answers.Insert(0, (cluster.Self, own));
         if (nearest.Count > 1 && !await _majority.Task) return null;
         lock (_answers) return [.. _answers];

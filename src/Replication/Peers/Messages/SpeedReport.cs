@@ -11,6 +11,12 @@ internal sealed record SpeedReport
     /// <summary>The peers that answer this node much later than a majority does.</summary>
     public NodeSet LatePeers { get; init; }
 
+    /// <summary>
+    /// The accused nodes that have been healthy lately, and only wait for their acquittal. This node stands for its
+    /// disk.
+    /// </summary>
+    public NodeSet Recovering { get; init; }
+
     /// <summary>How long this node's disk takes to read a row.</summary>
     public DiskSpeed Reads { get; init; }
 
@@ -22,6 +28,6 @@ internal sealed record SpeedReport
 }
 
 /// <summary>The speed of one kind of disk operation.</summary>
-/// <param name="Microseconds">The typical duration when it was last measured; 0 if it never was.</param>
+/// <param name="Microseconds">The typical duration; 0 if none was measured in the last seconds.</param>
 /// <param name="IsSlow">Whether the node has found that much longer than on a majority of the disks.</param>
 internal readonly record struct DiskSpeed(long Microseconds, bool IsSlow);

@@ -56,6 +56,7 @@ internal static class StatusCodec
     private static void Write(ByteWriter to, SpeedReport speed)
     {
         to.UInt32(speed.LatePeers.Bits);
+        to.UInt32(speed.Recovering.Bits);
         to.Number(speed.Reads.Microseconds);
         to.Flag(speed.Reads.IsSlow);
         to.Number(speed.Commits.Microseconds);
@@ -66,6 +67,7 @@ internal static class StatusCodec
     private static SpeedReport ReadSpeed(ref ByteReader from) => new()
     {
         LatePeers = new(from.UInt32()),
+        Recovering = new(from.UInt32()),
         Reads = new(from.Number(), from.Flag()),
         Commits = new(from.Number(), from.Flag()),
         LacksMajority = from.Flag(),
