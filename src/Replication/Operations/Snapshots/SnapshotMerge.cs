@@ -29,6 +29,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
+    /// <summary>The slots on which the snapshots disagree. A commit in such a slot may never be chosen.</summary>
+    private int _disputedSlots;
+
     /// <summary>
     /// Whether a replica reported client traffic with its digest. It is kept because each reports it once.
     /// </summary>
@@ -59,7 +62,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
             break;
         }
         return new(
-            records, rest, pages.Max(page => page.HighestRevision), disputed,
+            records, rest, pages.Max(page => page.HighestRevision), disputed + _disputedSlots,
             _wasBusy || pages.Any(page => page.IsBusy));
     }
 
@@ -94,6 +97,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         {
             var keys = new KeySelection(new(name.Text, KeySpan.Above(name.Text)), Descending: false, ShowsSystem: true);
             if (await MergeAsync(keys, 1) is not { } merged) return null;
+            _disputedSlots += merged.Disputed;
             var entry = merged.Winners.SingleOrDefault().Row.Entry;
             slot = SlotState.Of(entry);
             _slots[name] = slot;
