@@ -10,6 +10,7 @@ usage() {
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
+  slow                                 a throttled node beside etcd; slow reads of --many-keys, which need cc
   million start                        1,000,000 keys: speed, memory, start of a node
   cold                                 seconds until a new cluster, and a restarted node, reach their rate
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them

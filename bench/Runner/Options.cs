@@ -20,6 +20,9 @@ internal sealed record Options
     /// <summary>Measures this store from its start. Runs only when it is named.</summary>
     public const string Cold = "cold";
 
+    /// <summary>Measures a throttled node beside etcd, and slow disks. Runs only when it is named.</summary>
+    public const string Slow = "slow";
+
     /// <summary>
     /// Measures imports, exports, backups and restores of a tenth of the many keys, beside etcd. Runs only when it is
     /// named.
@@ -105,7 +108,7 @@ internal sealed record Options
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
-            if (word is Soak or Lists or Resp or Cold or Bulk or Size or Txn or DotNet or Service
+            if (word is Soak or Lists or Resp or Cold or Slow or Bulk or Size or Txn or DotNet or Service
                 || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);

@@ -23,6 +23,7 @@ try
     if (options.Has(Options.Txn)) await TransactionsPart.RunAsync(options);
     if (options.Has(Options.DotNet)) await ClientPart.RunAsync(options);
     if (options.Has(Options.Cold)) await ColdPart.RunAsync(options);
+    if (options.Has(Options.Slow)) await SlowPart.RunAsync(options);
     if (options.Has(Options.Bulk)) await BulkPart.CompareAsync(options);
     if (options.Has(Options.Size)) await SizePart.RunAsync(options);
     if (!options.Parts.Any(part => part == Options.Soak || Options.AllParts.Contains(part))) return 0;

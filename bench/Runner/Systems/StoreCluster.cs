@@ -76,6 +76,15 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
         return count;
     }
 
+    /// <summary>Whether the status of any node calls a node slow.</summary>
+    public async Task<bool> HasSlowNodeAsync()
+    {
+        using var patient = new HttpClient();
+        var statuses = await Task.WhenAll(
+            Nodes.Select(node => patient.GetFromJsonAsync<ClusterStatus>(new Uri($"http://{node}/_/cluster"))));
+        return statuses.SelectMany(status => status!.Nodes).Any(node => node.Slow is not null);
+    }
+
     /// <summary>Starts a fourth node, and completes when the change of the voters has ended.</summary>
     public async Task AddNodeAsync(CancellationToken cancellation)
     {
