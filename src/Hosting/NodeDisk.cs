@@ -89,6 +89,8 @@ public static class StartupVotersCheck
     {
         try
         {
+            // Slow DNS must not make a running node look absent.
+            if (await HostNames.System.TryResolveAsync(new Uri($"http://{address}").IdnHost) is []) return null;
             using var peer = new HttpPeerTransport(node, address, certificates);
 #pragma warning disable RS0030 // a real socket
             using var limit = new CancellationTokenSource(AnswerTimeout);

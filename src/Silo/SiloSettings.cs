@@ -18,6 +18,9 @@ internal sealed record SiloSettings(
     /// <summary>Null: the silo's ports are without TLS.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
+    /// <summary>The hosts of the other silos, each with its peer port, which listens before the silo does.</summary>
+    public IReadOnlyList<DnsEndPoint> OtherNodes { get; init; } = [];
+
     /// <exception cref="StartException">The membership or an address is missing or wrong.</exception>
     public static SiloSettings Of(NodeOptions node, MembershipOptions membership)
     {
@@ -29,6 +32,7 @@ internal sealed record SiloSettings(
             membership, TimeSpan.FromMilliseconds(2 * node.Timing.Operation))
         {
             Certificates = node.Certificates,
+            OtherNodes = [.. OtherNodesOf(node)],
         };
     }
 
@@ -48,17 +52,22 @@ internal sealed record SiloSettings(
     {
         var advertised = new ListenAddress("silo", Address);
         if (advertised.IsFixed) return advertised.EndPoint;
-        var found = await Dns.GetHostAddressesAsync(advertised.Host, cancellation);
-        // The name of a machine often resolves to its loopback address on the machine itself.
-        var best = found.OrderBy(IPAddress.IsLoopback).FirstOrDefault()
-            ?? throw new SocketException((int)SocketError.HostNotFound);
-        return new(best, advertised.Port);
+        var found = await HostNames.System.ResolveCurrentAsync(advertised.Host, cancellation);
+        return new(await AdvertisedAddress.ChooseAsync(found, OtherNodes, cancellation), advertised.Port);
     }
 
     /// <returns>Null if the silo's address has no name that could move.</returns>
     public AddressWatch? Watch(IPAddress joined) => new ListenAddress("silo", Address) is { IsFixed: false } named
-        ? new(joined, cancellation => Dns.GetHostAddressesAsync(named.Host, cancellation))
+        ? new(joined, cancellation => HostNames.System.ResolveCurrentAsync(named.Host, cancellation))
         : null;
+
+    private static IEnumerable<DnsEndPoint> OtherNodesOf(NodeOptions node)
+    {
+        foreach (var (_, other) in node.Nodes.Where(listed => listed.Key != node.Node))
+            if (ListenAddress.TryParse(other.Silo ?? "", out var host, out _)
+                && ListenAddress.TryParse(other.Peer, out _, out var port))
+                yield return new(host, port);
+    }
 
     private static string Given(NodeOptions node, string? text, string what) => text is { Length: > 0 }
         ? text

@@ -24,6 +24,7 @@ internal sealed class StatusRelay(
         AllowAutoRedirect = false,
         UseCookies = false,
         UseProxy = false,
+        ConnectCallback = new Dialer(MaxWait).OpenAsync,
         SslOptions =
         {
             CertificateChainPolicy = ClusterCertificates.Trust([]),

@@ -16,7 +16,9 @@ internal static class FirstReleasePeers
     /// <exception cref="StartException">Without the nodes that run 0.1, there is no majority.</exception>
     public static async Task RefuseAsync(NodeOptions options)
     {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = AnswerTimeout };
+        var dialer = new Dialer(AnswerTimeout);
+        var handler = new SocketsHttpHandler { UseProxy = false, ConnectCallback = dialer.OpenAsync };
+        using var http = new HttpClient(handler) { Timeout = AnswerTimeout };
         var others = options.Nodes.Where(node => node.Key != options.Node).ToArray();
         var answers = await Task.WhenAll(others.Select(node => RunsFirstReleaseAsync(http, node.Value.Http)));
         var older = others.Where((_, i) => answers[i]).Select(node => node.Key).ToArray();
@@ -30,8 +32,9 @@ internal static class FirstReleasePeers
     {
         try
         {
-            return await http.GetFromJsonAsync<ClusterStatus>($"http://{address}/_/cluster")
-                is { Node: not null, Silo: null };
+            var status = new Uri($"http://{address}/_/cluster");
+            if (await HostNames.System.TryResolveAsync(status.IdnHost) is []) return false;
+            return await http.GetFromJsonAsync<ClusterStatus>(status) is { Node: not null, Silo: null };
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException or UriFormatException
                                       or OperationCanceledException)

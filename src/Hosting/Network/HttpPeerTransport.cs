@@ -1,6 +1,5 @@
 using System.IO.Pipelines;
 using System.Net;
-using System.Net.Sockets;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
@@ -17,6 +16,9 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     /// retransmission does.
     /// </summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Gives up on a slow lookup early, so that the log names DNS. A later attempt gets its answer.</summary>
+    private static readonly Dialer Dialer = new(ConnectTimeout) { MaxLookup = TimeSpan.FromSeconds(2) };
 
     /// <summary>Large enough for the frames of many replies in one read.</summary>
     private static readonly StreamPipeReaderOptions Buffers = new(bufferSize: 64 * 1024);
@@ -64,40 +66,19 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     {
         var handler = new SocketsHttpHandler
         {
-            ConnectCallback = ConnectAsync,
+            ConnectCallback = Dialer.OpenAsync,
             ConnectTimeout = NodeTls.HandshakeTimeout,
             UseProxy = false,
             AllowAutoRedirect = false,
         };
         if (certificates is not null)
             handler.ConnectCallback = async (to, cancellation) => await TlsConnection.SecureAsync(
-                await ConnectAsync(to, cancellation), to, NodeTls.ToPeer(node, certificates), cancellation);
+                await Dialer.OpenAsync(to, cancellation), to, NodeTls.ToPeer(node, certificates), cancellation);
         return new(handler)
         {
             BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}"),
             Timeout = NodeTls.HandshakeTimeout, // for a stream, only until it is open
         };
-    }
-
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext to, CancellationToken cancellation)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-#pragma warning disable RS0030 // a real socket: the simulation replaces this transport
-        limit.CancelAfter(ConnectTimeout);
-#pragma warning restore RS0030
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            // The lookup of a name does not end when it is canceled.
-            await socket.ConnectAsync(to.DnsEndPoint, limit.Token).AsTask().WaitAsync(limit.Token);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch (Exception e)
-        {
-            socket.Dispose();
-            if (e is OperationCanceledException) throw new SocketException((int)SocketError.TimedOut);
-            throw;
-        }
     }
 
     private sealed class HttpStream : IPeerStream

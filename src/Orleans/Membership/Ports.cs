@@ -21,12 +21,18 @@ internal static class Ports
     /// <summary>For a connection, whose first packet is sent again after a second.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
+    private static readonly Dialer Dialer = new(MaxWait) { MaxLookup = MaxWait };
+
     public static async Task<PortState> ProbeAsync(EndPoint address, CancellationToken cancellation)
     {
         try
         {
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(address, cancellation).AsTask().WaitAsync(MaxWait, RealTime.Clock, cancellation);
+            using var socket = await (address switch
+            {
+                DnsEndPoint named => Dialer.ConnectAsync(named.Host, named.Port, cancellation),
+                IPEndPoint ip => Dialer.ConnectAsync($"{ip.Address}", ip.Port, cancellation),
+                _ => throw new ArgumentException($"{address} is not a TCP address.", nameof(address)),
+            });
             return PortState.Open;
         }
         catch (SocketException e)
@@ -39,10 +45,6 @@ internal static class Ports
                     or SocketError.TryAgain => PortState.Unreachable,
                 _ => PortState.Open,
             };
-        }
-        catch (TimeoutException)
-        {
-            return PortState.Unreachable;
         }
     }
 }

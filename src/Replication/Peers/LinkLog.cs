@@ -102,6 +102,8 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
         CodecException => ($"its answer cannot be understood: {e.Message.TrimEnd('.')}", false),
         OlderProgramException => (e.Message, false),
         OperationCanceledException => ("no answer", true),
+        HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.TryAgain } } =>
+            ("DNS does not answer for its host name", false),
         HttpRequestException { InnerException: SocketException socket } => (Explain(socket.SocketErrorCode), true),
         SocketException socket => (Explain(socket.SocketErrorCode), true), // it ended as it was established
         HttpRequestException { InnerException: AuthenticationException tls } =>
@@ -116,7 +118,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
     private static string Explain(SocketError error) => error switch
     {
         SocketError.ConnectionRefused => "connection refused: it is not running, or it listens on another port",
-        SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => "its host name is unknown",
+        SocketError.HostNotFound or SocketError.NoData => "its host name is unknown to DNS",
         SocketError.HostUnreachable or SocketError.NetworkUnreachable => "there is no route to its host",
         SocketError.TimedOut => "no answer",
         _ => $"no connection ({error})",

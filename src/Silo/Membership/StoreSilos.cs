@@ -31,7 +31,8 @@ internal sealed class StoreSilos : IStoreSilos
     /// <param name="resolve">Resolves a host name; null: as the system does.</param>
     public StoreSilos(NodeOptions options, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
     {
-        (_time, _resolve) = (time, resolve ?? Dns.GetHostAddressesAsync);
+        _time = time;
+        _resolve = resolve ?? (host => HostNames.System.ResolveCurrentAsync(host, CancellationToken.None));
         Update(options.Nodes);
     }
 

@@ -15,6 +15,7 @@ namespace OrleansKv.Silo.Recovery;
 internal static class OtherVoters
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
+    private static readonly Dialer Dialer = new(MaxWait);
 
     /// <exception cref="StartException">Such a node answers, or the cluster file names other nodes.</exception>
     public static async Task RefuseAsync(
@@ -93,17 +94,13 @@ internal static class OtherVoters
     private static async Task<bool> IsTakenAsync(string address, CancellationToken stop)
     {
         var uri = new Uri($"http://{address}");
-        using var timeout = new CancellationTokenSource(MaxWait, TimeProvider.System);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop, timeout.Token);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(uri.IdnHost, uri.Port, patience.Token);
+            using var socket = await Dialer.ConnectAsync(uri.IdnHost, uri.Port, stop);
             return true;
         }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        catch (SocketException)
         {
-            stop.ThrowIfCancellationRequested();
             return false;
         }
     }
@@ -111,7 +108,7 @@ internal static class OtherVoters
     /// <summary>With TLS, it shows the certificate of any node whose key is here.</summary>
     private static SocketsHttpHandler Handler(ClusterSettings cluster, NodeId node)
     {
-        var handler = new SocketsHttpHandler { UseProxy = false };
+        var handler = new SocketsHttpHandler { UseProxy = false, ConnectCallback = Dialer.OpenAsync };
         if (cluster.Tls is { } tls && cluster.Nodes.Keys.Select(Open).FirstOrDefault(c => c is not null) is { } own)
             handler.SslOptions = NodeTls.ToPeer(node, own);
         return handler;

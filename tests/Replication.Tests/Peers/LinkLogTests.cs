@@ -80,7 +80,8 @@ public sealed class LinkLogTests
     }
 
     [Theory]
-    [InlineData(SocketError.HostNotFound, "its host name is unknown")]
+    [InlineData(SocketError.HostNotFound, "its host name is unknown to DNS")]
+    [InlineData(SocketError.TryAgain, "DNS does not answer for its host name")]
     [InlineData(SocketError.HostUnreachable, "there is no route to its host")]
     [InlineData(SocketError.TimedOut, "no answer")]
     [InlineData(SocketError.AccessDenied, "no connection (AccessDenied)")]

@@ -1,0 +1,48 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace OrleansKv.Silo;
+
+/// <summary>
+/// Chooses among the addresses of a silo's name. Other silos dial only the one that it advertises, so that must not be
+/// on a network that drops packets. A connection to another node shows which network works.
+/// </summary>
+internal static class AdvertisedAddress
+{
+    private static readonly Dialer Dialer = new(maxConnect: TimeSpan.FromSeconds(1));
+
+    /// <param name="others">Ports at which the other nodes listen.</param>
+    public static async Task<IPAddress> ChooseAsync(
+        IPAddress[] own, IEnumerable<DnsEndPoint> others, CancellationToken cancellation)
+    {
+        if (own is [var only]) return only;
+        var sources = await Task.WhenAll(others.Select(other => SourceToAsync(other, cancellation)));
+        // A loopback connection counts only if no node on another machine was reached.
+        return Choose(own, sources.OfType<IPAddress>().OrderBy(IPAddress.IsLoopback).FirstOrDefault());
+    }
+
+    /// <param name="source">This machine's end of a connection to another node; null if there is none.</param>
+    public static IPAddress Choose(IPAddress[] own, IPAddress? source)
+    {
+        // The name of a machine often resolves to its loopback address on the machine itself.
+        var wantsLoopback = source is not null && IPAddress.IsLoopback(source);
+        return own.OrderByDescending(address => address.Equals(source))
+            .ThenByDescending(address => IPAddress.IsLoopback(address) == wantsLoopback)
+            .ThenByDescending(address => address.AddressFamily == source?.AddressFamily)
+            .First();
+    }
+
+    private static async Task<IPAddress?> SourceToAsync(DnsEndPoint other, CancellationToken cancellation)
+    {
+        try
+        {
+            using var socket = await Dialer.ConnectAsync(other.Host, other.Port, cancellation);
+            var source = ((IPEndPoint)socket.LocalEndPoint!).Address;
+            return source.IsIPv4MappedToIPv6 ? source.MapToIPv4() : source;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+}
