@@ -80,7 +80,7 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
     [LoggerMessage(
         360, LogLevel.Warning,
         "Still waiting for an OrleansKv gateway at {Gateways}. Check that the nodes and their silos are up ('kv "
-        + "doctor'), that the client uses TLS if they do, and that its cluster id is '" + ClusterName.Default + "'. "
-        + Advice)]
+        + "doctor'), that DNS resolves their names, that the client uses TLS if they do, and that its cluster id is '"
+        + ClusterName.Default + "'. " + Advice)]
     private static partial void StillWaiting(ILogger log, GatewayAddresses gateways);
 }

@@ -15,9 +15,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <summary>The first packet of a connection may be lost, and is sent again after a second.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
+    private readonly GatewayScreening _screening = new(ProbeAsync, RealClock.Time);
     private volatile Learned? _learned;
     private IPEndPoint[] _lastVoters = [];
-    private bool _hasFoundAny;
 
     /// <summary>Names are resolved and the voters are learned this often, and whenever no gateway is left.</summary>
     public static TimeSpan RefreshPeriod => NodeDirectory.Period;
@@ -82,52 +82,36 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         // Former voters stay for one more refresh: Orleans closes unlisted gateways, even with calls in flight.
         IPEndPoint[] gateways = [.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))];
         var hasHeardVoter = !ReferenceEquals(learned, before) && learned is { Status.Ready: true } && voters.Length > 0;
-        if (!hasHeardVoter && !await GatewayProbe.AnyAnswersAsync(Probe(gateways)))
+        if (!hasHeardVoter && !await GatewayProbe.AnyAnswersAsync(Array.ConvertAll(gateways, ProbeAsync)))
             gateways = await ResolveAsync([.. addresses, .. learned?.All ?? []]);
-        if (gateways.Length == 0) throw new SocketException((int)SocketError.HostNotFound);
+        if (gateways.Length == 0)
+            throw new SocketException((int)SocketError.HostNotFound, $"DNS resolves none of {this}.");
         Watch?.Add(gateways);
-        // The start of the client would wait for a gateway that hangs.
-        if (!_hasFoundAny && await AnsweringAsync(gateways) is { Length: > 0 } answering)
-        {
-            _hasFoundAny = true;
-            gateways = answering;
-        }
+        gateways = await _screening.FilterAsync(gateways);
         return [.. gateways.Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
     }
 
     private static (string Host, int Port)[] GatewaysOf(IEnumerable<NodeStatus> nodes) =>
         [.. nodes.Select(node => TryParse(node.Gateway ?? "")).OfType<(string, int)>()];
 
-    private static async Task<IPEndPoint[]> AnsweringAsync(IPEndPoint[] gateways)
-    {
-        var probes = await Task.WhenAll(Probe(gateways));
-        return [.. gateways.Where((_, i) => probes[i] == ProbeResult.Answers)];
-    }
+    private static Task<ProbeResult> ProbeAsync(IPEndPoint gateway) =>
+        GatewayProbe.RunAsync(gateway, MaxWait, RealClock.Time);
 
-#pragma warning disable RS0030 // real sockets
-    private static Task<ProbeResult>[] Probe(IPEndPoint[] gateways) =>
-        Array.ConvertAll(gateways, gateway => GatewayProbe.RunAsync(gateway, MaxWait, TimeProvider.System));
-#pragma warning restore RS0030
-
+    /// <summary>Resolves the names. One whose first lookup lags behind the others is left to a later refresh.</summary>
     private static async Task<IPEndPoint[]> ResolveAsync(IReadOnlyList<(string Host, int Port)> named)
     {
-        var resolved = await Task.WhenAll(named.Select(address => ResolveAsync(address.Host)));
-        return [.. named.Zip(resolved).SelectMany(found => (found.Second ?? []).Select(ip =>
-            new IPEndPoint(ip, found.First.Port))).Distinct()];
+        var lookups = named.Select(ResolveOneAsync).ToArray();
+        await foreach (var lookup in Task.WhenEach(lookups))
+            if (await lookup is not [])
+                break;
+        // Long enough for the last answer to stand in: Orleans would close a gateway that is missing from the list.
+        await Task.WhenAll(lookups).WaitAtMostAsync(2 * HostNames.SlowLookup, RealClock.Time, CancellationToken.None);
+        var resolved = await Task.WhenAll(lookups.Where(lookup => lookup.IsCompleted));
+        return [.. resolved.SelectMany(found => found).Distinct()];
     }
 
-    /// <returns>Null if the name cannot be resolved now.</returns>
-    private static async Task<IPAddress[]?> ResolveAsync(string host)
-    {
-        try
-        {
-            return IPAddress.TryParse(host, out var ip) ? [ip] : await Dns.GetHostAddressesAsync(host);
-        }
-        catch (SocketException)
-        {
-            return null;
-        }
-    }
+    private static async Task<IPEndPoint[]> ResolveOneAsync((string Host, int Port) address) =>
+        Array.ConvertAll(await HostNames.System.TryResolveAsync(address.Host), ip => new IPEndPoint(ip, address.Port));
 
     private static (string Host, int Port) Parse(string address) => TryParse(address)
         ?? throw new ArgumentException(

@@ -49,10 +49,14 @@ internal sealed class GatewayWatch : IDisposable
     private volatile bool _seesConnections;
     private volatile bool _isDisposed;
 
+    public GatewayWatch() => Detour = new(Route, Time);
+
     /// <summary>Canceled when a call that begins now may have been lost with a gateway.</summary>
     public CancellationToken Lost => Volatile.Read(ref _calls).Token;
 
     public StoreRoute Route { get; } = new(Time);
+
+    public SlowNodeDetour Detour { get; }
 
     /// <summary>How many connections have closed; null if Orleans opens them without this watch.</summary>
     public int? Closed => _seesConnections ? Volatile.Read(ref _closed) : null;

@@ -26,6 +26,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
 
     private OwnerRoutes Owners => field ??= new(gateways.Route, StatusAtAsync, time);
 
+    private SlowNodeDetour.StatusSource StatusSource => field ??= StatusAtAsync;
+
     /// <summary>Makes one call that needs no list of grains from the cluster, and throws if it fails.</summary>
     public static async Task PingAsync(IGrainFactory grains)
     {
@@ -232,6 +234,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         {
             var end = classify(await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false));
             if (end is not Attempt<TResult>.Answered) Leave(route);
+            if (via is null && end is Attempt<ClusterStatus>.Answered(var status, _))
+                gateways.Detour.BeginCheck(route, status, StatusSource);
+            else gateways.Detour.Refresh(StatusSource);
             return end;
         }
         // A derived exception is not about the arguments, but an error inside the store.

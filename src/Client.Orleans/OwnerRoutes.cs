@@ -48,9 +48,8 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
             if (++_changes == Changes && Survey.IsCompleted) BeginSurvey(_failures);
         }
         if (table is null || table.Usual != usual.Key || time.GetElapsedTime(table.At, now) > 2 * Interval) return null;
-        return Rendezvous.Owner(key, table.Owners) is { } owner && table.Routes.TryGetValue(owner, out var route)
-            ? route
-            : null;
+        if (Rendezvous.Owner(key, table.Owners) is not { } owner || usual.SlowNodes.Contains(owner)) return null;
+        return table.Routes.TryGetValue(owner, out var route) ? route : null;
     }
 
     /// <summary>An attempt has failed: its retry takes the usual route, whose node works around an owner.</summary>
@@ -77,7 +76,9 @@ internal sealed class OwnerRoutes(StoreRoute usual, Func<int, Task<ClusterStatus
         var table = new Table(usualKey, time.GetTimestamp(), [.. owners.Select(NodeId.Parse)], []);
         // The usual node gets no second route: if it fails, the retry would go to it again.
         var missing = owners.Except([first.Node]).ToHashSet();
-        var untried = new Queue<int>(_known.Values.Except([usualKey]));
+        // A slow node may not answer in time, which would void the survey.
+        var reusable = _known.Where(known => !usual.SlowNodes.Contains(NodeId.Parse(known.Key)));
+        var untried = new Queue<int>(reusable.Select(known => known.Value).Except([usualKey]));
         // While an owner is out of reach, each new key is bound to another gateway for good.
         var triesNew = _incompleteSurveys % 64 == 0 || int.IsPow2(_incompleteSurveys);
         for (var left = untried.Count + (triesNew ? owners.Count : 0); left > 0 && missing.Count > 0; left--)

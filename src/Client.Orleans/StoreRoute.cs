@@ -23,6 +23,9 @@ internal sealed class StoreRoute(TimeProvider time)
 
     public int Key => _key;
 
+    /// <summary>The nodes that the last status called slow. No route should lead to them.</summary>
+    public NodeId[] SlowNodes { get; set; } = [];
+
     /// <summary>It needs no list of grains from the cluster, which is empty while the last silo stops.</summary>
     public static IStoreGrain GrainOf(IGrainFactory grains, int key) =>
         grains.GetGrain<IStoreGrain>(GrainId.Create(StoreGrainTypes.Store, GrainIdKeyExtensions.CreateIntegerKey(key)));
@@ -33,6 +36,17 @@ internal sealed class StoreRoute(TimeProvider time)
         lock (_gate)
             if (present == _key)
                 _next = next;
+    }
+
+    /// <summary>Switches to a key that leads to a better node, unless the route has changed meanwhile.</summary>
+    public void Move(int present, int better)
+    {
+        lock (_gate)
+        {
+            if (present != _key) return;
+            _key = better;
+            _next = null;
+        }
     }
 
     /// <summary>An attempt with this key has failed. Attempts that fail together move on only once.</summary>

@@ -28,12 +28,11 @@ internal static class WrongPorts
 
     private static async Task<string?> ProtocolAsync(string host, int port, CancellationToken cancellation)
     {
-        using var client = new TcpClient();
         var start = new byte["HTTP/".Length];
         try
         {
-            await client.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
-            var stream = client.GetStream();
+            using var socket = await new Dialer(MaxWait).ConnectAsync(host, port, cancellation).ConfigureAwait(false);
+            using var stream = new NetworkStream(socket);
             await stream.WriteAsync("PING\r\n"u8.ToArray(), cancellation).ConfigureAwait(false);
             await stream.ReadExactlyAsync(start, cancellation).ConfigureAwait(false);
         }

@@ -42,6 +42,19 @@ public class Diagnoses
             Healthy("B") with { RefusedRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
 
     [Fact]
+    public void A_slow_node_is_a_warning_with_the_reason_and_what_to_look_at() => Check(
+        Peer(peer => peer with { Slow = "it answers A, C late" }), "B is slow, and owns no keys: it answers A, C late.",
+        "Look at its disk");
+
+    [Fact]
+    public void A_name_that_is_not_resolved_points_to_the_name_servers()
+    {
+        var silence = Silence.Of(new Attempt<KvReply>.Refused("DNS has not answered") { Cause = FailureCause.SlowDns });
+        var examination = new Examination([new NodeReport("A", "http://a", null, null, null, silence)], NoLogs, Now);
+        Assert.Contains("name servers", Assert.Single(examination.Findings).Advice);
+    }
+
+    [Fact]
     public void Split_Redis_commands_are_named() => Assert.EndsWith(
         "could not be one transaction: MULTI (3).",
         Assert.Single(Find(

@@ -40,7 +40,8 @@ public sealed class AccessTests
         File.WriteAllText(path, content);
         try
         {
-            var e = Assert.Throws<IOException>(() => new ClientTls(path, Access.None));
+            var dialer = new Dialer(Poll.Patience);
+            var e = Assert.Throws<IOException>(() => new ClientTls(path, Access.None, dialer));
             Assert.StartsWith($"The CA file {path} {problem}", e.Message, StringComparison.Ordinal);
         }
         finally

@@ -169,7 +169,7 @@ public sealed class FaultTests
         var client = cluster.Client(o => o.Retry.AttemptTimeout = TimeSpan.FromSeconds(1), time: time);
         var first = client.IncrementAsync("n");
         await Poll.UntilAsync("A has the request", () => cluster.A.Requests.Count == 1);
-        time.AdvanceToNextTimer();
+        time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(1, await first.Soon());
         Assert.Equal(2, await client.IncrementAsync("n"));
         Assert.Single(cluster.A.Requests);

@@ -50,6 +50,7 @@ public sealed class StrangerTests
             async client => await client.DeleteAsync("k"),
             async client => await client.TryGetAsync("k") is ReadResult.Absent,
         ];
+        cluster.A.ExemptsStatus = false;
         foreach (var call in calls)
         {
             cluster.A.Requests.Clear();

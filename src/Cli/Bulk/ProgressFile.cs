@@ -43,9 +43,8 @@ internal sealed record ClusterIdentity(string Id, long ClearEpoch)
         // With retries, and with the usual message if there is no answer.
         await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/cluster"), cancellation);
         using var nodes = new NodeClient(time, client.Access);
-        var statuses = new List<ClusterStatus>();
-        foreach (var server in servers.Servers)
-            if (await nodes.StatusAsync(server, cancellation) is { ClusterId: not null } status) statuses.Add(status);
+        var answers = await Task.WhenAll(servers.Servers.Select(server => nodes.StatusAsync(server, cancellation)));
+        var statuses = answers.OfType<ClusterStatus>().Where(status => status.ClusterId is not null).ToList();
         var within = client.Access.Application is { } name ? $"/{name}" : "";
         return statuses.Count > 0
             ? new(statuses[0].ClusterId + within, statuses.Max(status => status.ClearEpoch))

@@ -43,6 +43,8 @@ internal sealed class ContextServers : IMoreServers
     /// <summary>The status that an earlier command has saved; null if there is none.</summary>
     public ClusterStatus? Saved { get; }
 
+    public bool ExpectsMore => Saved is { Nodes.Count: > 1 };
+
     private bool IsStale => (_attempts.Time.GetUtcNow() - _saved).Duration() > MaxAge;
 
     /// <summary>Named after the servers, so that a context that is added again with others starts afresh.</summary>
@@ -57,6 +59,8 @@ internal sealed class ContextServers : IMoreServers
 
     public Task AnsweredAsync() =>
         _directory.Start() && _path is not null && IsStale ? _directory.RefreshAsync() : Task.CompletedTask;
+
+    public void Search() => _ = _directory.RefreshAsync();
 
     public void Failed(Server server) => _directory.Failed(server);
 

@@ -40,6 +40,7 @@ internal sealed partial class Examination(
             .Concat(DifferentClusters())
             .Concat(DifferentFiles())
             .Concat(Voters())
+            .Concat(SlowNodes.In(_answers).Select(Slow))
             .Concat(_answers.SelectMany(Problems))
             .DistinctBy(finding => Number().Replace(finding.Problem, "0")) // several nodes report the same
             .OrderBy(finding => !finding.IsUrgent),
@@ -131,6 +132,11 @@ internal sealed partial class Examination(
                 + " ended.", true);
     }
 
+    private static Finding Slow(NodeStatus node) => new(
+        $"{SlowNodes.Describe(node)}.",
+        "Look at its disk ('iostat -x', the credits of its volume), its processors ('top', a quota) and its network"
+        + " (delay, loss, a full link). It still votes, and takes its keys back once it keeps up.");
+
     private static bool RefusesCaller(NodeReport node) => node.Silence?.Kind == SilenceKind.RefusesCaller;
 
     private static string AdviceForSilence(SilenceKind? kind) => kind switch
@@ -138,6 +144,8 @@ internal sealed partial class Examination(
         SilenceKind.CertificateExpired =>
             "Its certificate or its CA has expired, or a clock is wrong. Run 'kv certs renew' or replace the CA, copy"
             + " the files to the node, and start it if it has stopped.",
+        SilenceKind.UnresolvedName =>
+            "Check the name, and the name servers of this machine (/etc/resolv.conf). The node itself may be running.",
         SilenceKind.CannotCheckToken =>
             "It runs, but cannot check the token without a majority. Start the other nodes, or repair the network.",
         _ => "If its machine is up, the node may be overloaded or suspended, or a firewall drops the packets.",
@@ -247,12 +255,12 @@ internal sealed partial class Examination(
             yield return new(
                 $"The disk of {node.Node} is slow: the longest commit of the last minute took"
                 + $" {disk.LongestCommitSeconds:0.0} s, and {disk.SlowCommits} took over 100 ms.",
-                "Find out what else uses the disk, or use a faster one. Writes wait for the second-fastest disk.");
+                "Find out what else uses the disk, or use a faster one. Writes wait for a majority of the disks.");
         var isFull = node.Nodes.Any(self => self is { State: "self", DiskFull: true });
         if (isFull && !RefusesValues(node))
             yield return new(
                 $"{node.Node} stores no new values: its disk is nearly full, or its quota is used up.",
-                "The other nodes store them, until one more disk is full. Free disk space there, or raise"
+                "The other nodes store them, while a majority has room. Free disk space there, or raise"
                 + " 'disk.quotaMiB'; the node then catches up.");
         if (!isFull && disk.FreeBytes < disk.TotalBytes * LittleSpace)
             yield return new(

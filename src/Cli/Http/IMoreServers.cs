@@ -5,6 +5,14 @@ internal interface IMoreServers : IDisposable
 {
     IReadOnlyList<Server> Known { get; }
 
+    /// <summary>Whether <see cref="Search"/> is likely to find servers that are not known yet.</summary>
+    bool ExpectsMore => false;
+
+    /// <summary>Looks for the other nodes in the background, because a server is late or slow.</summary>
+    void Search()
+    {
+    }
+
     /// <summary>Called after a server has answered.</summary>
     Task AnsweredAsync() => Task.CompletedTask;
 

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using OrleansKv.Client.Retrying;
@@ -10,6 +9,10 @@ namespace OrleansKv.Cli.Http;
 internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeSpan? maxWait = null) : IDisposable
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
+
+    /// <summary>The longest wait for a port to accept or refuse. Windows needs two seconds to refuse.</summary>
+    private static readonly TimeSpan TakenTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Attempts _attempts = new(time, access: access);
 
     /// <summary>A node's status, or why there is none.</summary>
@@ -58,10 +61,9 @@ internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeS
     public static async Task<bool> IsTakenAsync(Server server, CancellationToken cancellation)
     {
         var uri = new Uri(server.Address);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(new DnsEndPoint(uri.Host, uri.Port), cancellation);
+            using var socket = await new Dialer(TakenTimeout).ConnectAsync(uri.IdnHost, uri.Port, cancellation);
             return true;
         }
         catch (SocketException)
@@ -72,6 +74,11 @@ internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeS
 
     public void Dispose() => _attempts.Dispose();
 
-    private Task<Attempt<KvReply>> TryAsync(Server server, string path, CancellationToken cancellation) =>
-        _attempts.TryAsync(server, new(HttpMethod.Get, path), maxWait ?? MaxWait, cancellation);
+    private async Task<Attempt<KvReply>> TryAsync(Server server, string path, CancellationToken cancellation)
+    {
+        var unresolved = await _attempts.ResolveAsync(server, cancellation);
+        cancellation.ThrowIfCancellationRequested();
+        if (unresolved is not null) return unresolved;
+        return await _attempts.TryAsync(server, new(HttpMethod.Get, path), maxWait ?? MaxWait, cancellation);
+    }
 }

@@ -31,6 +31,7 @@ internal sealed record Silence(SilenceKind Kind, string Reason, int Percent = 0)
     {
         FailureCause.ConnectionRefused => SilenceKind.Down,
         FailureCause.ForeignServer or FailureCause.Proxy => SilenceKind.NotANode,
+        FailureCause.UnresolvedName or FailureCause.SlowDns => SilenceKind.UnresolvedName,
         // .NET names this flag only in the message of its exception.
         _ when reason.Contains(nameof(X509ChainStatusFlags.NotTimeValid), StringComparison.Ordinal) =>
             SilenceKind.CertificateExpired,
@@ -67,6 +68,7 @@ internal enum SilenceKind
     /// <summary>The connection was refused. A node that is busy or hangs is not down.</summary>
     Down,
     NotANode,
+    UnresolvedName,
     CertificateExpired,
     RefusesCaller,
     CannotCheckToken,

@@ -17,20 +17,31 @@ internal sealed class StoreClient : IDisposable
     {
         (Access, More, _policy) = (access ?? Access.None, more, policy);
         _with = (retries, other) => new(retries, time, random, notices, other, more);
+        var attempts = new Attempts(time, access: Access);
+        Probes = new(attempts) { SearchServers = more is { ExpectsMore: true } ? more.Search : null };
         _sender = new(
             new(policy, time, random)
             {
-                Answered = notices.Answered,
+                Health = Probes.HealthOf,
+                Answered = (asked, answered) =>
+                {
+                    foreach (var server in asked)
+                        if (Probes.WhySlow(server) is { } why)
+                            notices.Failed(server, why, FailureCause.SlowNode);
+                    notices.Answered(asked, answered);
+                },
                 Failed = (_, server, why, cause) =>
                 {
                     notices.Failed(server, why, cause);
                     more?.Failed(server);
                 },
             },
-            new(time, access: Access));
+            attempts, Probes);
     }
 
     public Access Access { get; }
+
+    public ServerProbes Probes { get; }
 
     /// <summary>Whether --timeout bounds all waiting, as <see cref="CliRetries"/> arranges for a command.</summary>
     public bool HasTimeout => _policy.RefusedPatience == _policy.Deadline;
@@ -42,6 +53,14 @@ internal sealed class StoreClient : IDisposable
     public IReadOnlyList<Server> ServersOf(ServerChoice choice) => choice.Failover && More is { Known: [_, ..] known }
         ? [.. choice.Servers.Concat(known).DistinctBy(server => server.Address)]
         : choice.Servers;
+
+    /// <summary>Returns the servers with the slow and silent ones last, for a caller that sends by itself.</summary>
+    public async Task<IReadOnlyList<Server>> RankAsync(ServerChoice choice, CancellationToken cancellation)
+    {
+        if (HasAlternatives(choice))
+            await Probes.ProbeFirstAsync(() => ServersOf(choice), _policy.Deadline, cancellation);
+        return [.. ServersOf(choice).OrderBy(Probes.HealthOf)];
+    }
 
     /// <summary>A new client like this one for another application, or null for none; the caller disposes it.</summary>
     public StoreClient For(string? application) => With(Access with { Application = application });
@@ -66,7 +85,8 @@ internal sealed class StoreClient : IDisposable
         ServerChoice choice, KvRequest request, CancellationToken cancellation)
     {
         var ended = await _sender.SendAsync(
-            "command", ServersOf(choice), request, null, cancellation, later: () => ServersOf(choice));
+            "command", ServersOf(choice), request, null, cancellation, later: () => ServersOf(choice),
+            probesFirst: HasAlternatives(choice));
         if (ended is RetryResult<KvReply>.Answered && More is not null) await More.AnsweredAsync();
         return ended switch
         {
@@ -131,6 +151,10 @@ internal sealed class StoreClient : IDisposable
     };
 
     public void Dispose() => _sender.Dispose();
+
+    /// <summary>Whether a probe is worth its round trip. Most commands end before they could learn otherwise.</summary>
+    private bool HasAlternatives(ServerChoice choice) =>
+        ServersOf(choice).Count > 1 || (choice.Failover && More is { ExpectsMore: true });
 
     private static CliException Unavailable(RetryResult<KvReply>.Unavailable end, IReadOnlyList<Server> servers)
     {
@@ -216,6 +240,7 @@ internal sealed class FailoverNotices(TextWriter output)
     {
         (null, _) => $"{server} did not answer",
         (var why, FailureCause.ForeignServer or FailureCause.Proxy) => NodeMessage.WithName(server, why),
+        (var why, FailureCause.SlowNode) => $"{server} is slow ({why})",
         (var why, FailureCause.NotServing) => $"{server} does not serve ({NodeMessage.WithoutName(server, why)})",
         var (why, _) => $"{server} did not answer ({NodeMessage.WithoutName(server, why)})",
     };

@@ -32,7 +32,7 @@ internal static class LiveTable
         return
         [
             (row.Selected ? "> " : "  ") + (report?.Node ?? row.Node),
-            row.Doing ?? (report is null ? "..." : Screens.State(report)),
+            row.Doing ?? (report is null ? "..." : Screens.LiveState(report)),
             report?.Pid?.ToString(CultureInfo.InvariantCulture) ?? "-", Duration(process?.UptimeSeconds),
             Percent(process?.OwnedShare), Screens.Number(self?.Keys), Screens.Number(process?.ActiveGrains),
             report is null ? "-" : Screens.Lag(report), Print.Size(self?.DiskBytes),

@@ -222,15 +222,8 @@ internal static class ThisMachine
     /// <returns>True also if the name cannot be resolved: that is for the node to report.</returns>
     public static async Task<bool> IsAtAsync(string host, CancellationToken cancellation)
     {
-        try
-        {
-            var addresses = await Dns.GetHostAddressesAsync(host, cancellation);
-            return addresses.Length == 0 || addresses.Any(IsOwn);
-        }
-        catch (SocketException)
-        {
-            return true;
-        }
+        var addresses = await HostNames.System.TryResolveAsync(host, cancellation);
+        return addresses.Length == 0 || addresses.Any(IsOwn);
     }
 
     /// <summary>Whether a node could listen on this port of 127.0.0.1.</summary>

@@ -46,6 +46,8 @@ internal static class Screens
         foreach (var report in reports)
             if (report.Status?.FileProblem is { } problem)
                 terminal.Out.WriteLine($"{report.Node} ignores its cluster file: {problem}");
+        foreach (var slow in SlowNodes.In(reports.Select(report => report.Status)))
+            terminal.Out.WriteLine(SlowNodes.Describe(slow));
         if (StatusVoters.Newest(reports.Select(report => report.Status)) is not { } any) return;
         if (any.ChangeText() is { } change) terminal.Out.WriteLine(change);
         else if (any.Voters is { } voters && !voters.SequenceEqual(any.Nodes.Select(node => node.Node)))
@@ -95,6 +97,12 @@ internal static class Screens
         _ => "no answer",
     };
 
+    /// <summary>The state for a table without lines below it, where a ready node may also be "slow".</summary>
+    public static string LiveState(NodeReport report) =>
+        report.Status is { Ready: true } status && SlowNodes.In([status]).Any(slow => slow.Node == status.Node)
+            ? "slow"
+            : State(report);
+
     /// <summary>The state as the end of a sentence: "is ready", "does not answer".</summary>
     public static string Sentence(string state) => state == "no answer" ? "does not answer" : $"is {state}";
 
@@ -135,7 +143,7 @@ internal static class Screens
     {
         "ready" => new Style(Color.Green),
         "not ready" or "no answer" or "converting" or "starting" or "stopping" or "killing" or "removed"
-            or "not added" => new Style(Color.Yellow),
+            or "not added" or "slow" => new Style(Color.Yellow),
         "down" => new Style(Color.Red),
         _ => Style.Plain,
     });

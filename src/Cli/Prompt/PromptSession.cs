@@ -133,7 +133,8 @@ internal sealed class PromptSession(
     private LineEditor NewEditor(KeyPrefixes keys)
     {
         var completer = new Completer(
-            (prefix, cancellation) => keys.FindAsync(prefix, _servers, cancellation),
+            async (prefix, cancellation) => await keys.FindAsync(
+                prefix, _servers with { Servers = await client.RankAsync(_servers, cancellation) }, cancellation),
             () => [.. _servers.Servers.Select(s => s.Name).Order(StringComparer.Ordinal)]);
         return new(terminal, terminal.Keyboard, new(History.PathOf(terminal)), completer);
     }

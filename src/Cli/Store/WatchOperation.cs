@@ -34,11 +34,12 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
                 $"keys that begin with '{Print.Visible(command.Prefix)}': only a * at the end is a pattern");
         var access = client.Access with { Warn = problem => Print.Warning(terminal, problem, json) };
         using var attempts = new Attempts(terminal.Time, access: access);
-        var next = servers.Servers[0];
+        var next = (await client.RankAsync(servers, cancellation))[0];
+        var route = new WatchRoute(client.Probes, () => client.ServersOf(servers), terminal.Time);
         var loop = new WatchLoop(
             attempts, Timing, terminal.Time, terminal.Random, () => next, left => next = After(left, servers),
             command.Prefix,
-            new() { Values = command.Values, Snapshot = command.Snapshot, History = command.WithHistory });
+            new() { Values = command.Values, Snapshot = command.Snapshot, History = command.WithHistory }, route);
         await foreach (var step in loop.RunAsync(cancellation))
         {
             if (step is WatchStep.Opened && client.More is { } more) await more.AnsweredAsync();
@@ -69,6 +70,9 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
                 break;
             case WatchStep.Restarted { TokenRejected: true }:
                 _printer.Note("the last position is no longer known to the cluster: everything that exists follows");
+                break;
+            case WatchStep.Left(var server, var reason):
+                _printer.Note($"leaving {server.Name}: {reason}");
                 break;
             case WatchStep.Rejected(var reply):
                 throw CliException.Usage(ProblemText.Describe(reply));

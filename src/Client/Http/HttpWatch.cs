@@ -18,7 +18,7 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
         var retry = pool.Options.Retry;
         var loop = new WatchLoop(
             pool.Attempts, new(retry.AttemptTimeout, pool.Options.WatchSilence, retry), pool.Time, pool.Random,
-            () => pool.Current, pool.Leave, prefix, options);
+            () => pool.Current, pool.Leave, prefix, options, pool.NewWatchRoute());
         await foreach (var step in loop.RunAsync(cancellation).ConfigureAwait(false))
             if (EventOf(step) is { } found)
                 yield return found;
@@ -42,6 +42,9 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
                 if (wasOpen) pool.Logger.WatchBroke(prefix, server.Name, reason);
                 pool.NoteFailure(Name, server, reason);
                 return _connection.Note(failure: $"{server.Name}: {reason}");
+            case WatchStep.Left(var server, var reason):
+                pool.Logger.WatchBroke(prefix, server.Name, reason);
+                return null;
             case WatchStep.Opened:
                 pool.Follow();
                 return _connection.Note(failure: null);

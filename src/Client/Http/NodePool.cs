@@ -22,6 +22,9 @@ internal sealed class NodePool : IDisposable
     /// <summary>Null if the client keeps to the given addresses.</summary>
     private readonly NodeDirectory? _directory;
 
+    /// <summary>Null if a handler of the user gets only the requests of the user's calls.</summary>
+    private readonly ServerProbes? _probes;
+
     private volatile Server[] _servers;
     private volatile TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -38,6 +41,9 @@ internal sealed class NodePool : IDisposable
             Warn = logger.CredentialProblem,
         };
         (_application, _prefersOwner) = (access.Application, options.PreferOwner);
+        var attempts = new Attempts(time, options.CreateHandler?.Invoke(), access);
+        if (options.LearnNodes || options.CreateHandler is null)
+            _probes = new(attempts) { IsGivenStatuses = options.LearnNodes };
         _sender = new(
             new(options.Retry, time, random)
             {
@@ -45,8 +51,9 @@ internal sealed class NodePool : IDisposable
                 Answered = NoteAnswer,
                 Failed = (operation, server, reason, _) => NoteFailure(operation, server, reason),
                 Found = () => _found.Task,
+                Health = _probes is null ? null : _probes.HealthOf,
             },
-            new(time, options.CreateHandler?.Invoke(), access));
+            attempts, _probes);
         if (!options.LearnNodes) return;
         _directory = new(Attempts, _given, Update);
         _isLost = _directory.IsLost;
@@ -67,6 +74,8 @@ internal sealed class NodePool : IDisposable
     public Server Current => _servers[0];
 
     public KnownNodes View => _directory?.View ?? KnownNodes.Empty;
+
+    public WatchRoute? NewWatchRoute() => _probes is null ? null : new(_probes, _later, Time);
 
     /// <param name="changed">The key of a change, whose owner is tried first.</param>
     public async Task<RetryResult<KvReply>> SendAsync(
@@ -126,6 +135,8 @@ internal sealed class NodePool : IDisposable
         Follow();
         var before = Current;
         if (answered == before || answered == asked[0]) return;
+        // A slow node keeps its place, so that the client returns when it has recovered.
+        if (_probes?.WhySlow(before) is not null) return;
         Logger.FailedOver(answered.Name, before.Name);
         lock (_gate) MoveTo(answered);
     }
@@ -140,6 +151,7 @@ internal sealed class NodePool : IDisposable
     /// <summary>The client stays with its node while that serves. Given addresses are never dropped.</summary>
     private void Update(KnownNodes view)
     {
+        if (view is { Source: { } source, Status: { } status }) _probes?.Note(source, StatusDigest.Of(status));
         Server[] before, learned = [.. view.Known.Except(_given)];
         lock (_gate)
         {

@@ -59,6 +59,30 @@ internal enum FailureCause
 
     /// <summary>A proxy answered in place of the node, which it may reach later.</summary>
     Proxy,
+
+    /// <summary>The lookup of the host name has failed.</summary>
+    UnresolvedName,
+
+    /// <summary>The lookup of the host name is still running.</summary>
+    SlowDns,
+
+    /// <summary>The node was passed over, because the cluster calls it slow.</summary>
+    SlowNode,
+}
+
+/// <summary>What a client knows about a target before an attempt, in the order of preference.</summary>
+internal enum TargetHealth
+{
+    Good,
+
+    /// <summary>The node serves, but much more slowly than the others.</summary>
+    Slow,
+
+    /// <summary>An attempt at the node has failed a moment ago.</summary>
+    Suspected,
+
+    /// <summary>The node does not answer.</summary>
+    Silent,
 }
 
 /// <summary>What the retry loop must know about an operation.</summary>
@@ -103,12 +127,15 @@ internal sealed class RepeatAge(TimeProvider time)
     /// </summary>
     public string? Received { get; private set; }
 
+    public int LostAnswers { get; private set; }
+
     /// <param name="attempt">Gets the age; null while no answer was lost.</param>
     public async Task<Attempt<TReply>> TryAsync<TReply>(Func<TimeSpan?, Task<Attempt<TReply>>> attempt)
     {
         var start = time.GetTimestamp();
         var end = await attempt(_sent is { } sent ? time.GetElapsedTime(sent) : null).ConfigureAwait(false);
         if (end is Attempt<TReply>.Lost lost && _sent is null) (_sent, Received) = (start, lost.Received);
+        if (end is Attempt<TReply>.Lost) LostAnswers++;
         return end;
     }
 }

@@ -59,6 +59,8 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
             case Attempt<TReply>.Answered answered:
                 return Check(answered);
             case Attempt<TReply>.Refused refused:
+                // A lookup that is still running is no sign of a wrong address, so it gets the whole deadline.
+                OnlyRefused &= refused.Cause != FailureCause.SlowDns;
                 Reasons[target] = refused.Reason;
                 return null;
             case Attempt<TReply>.Busy busy:

@@ -29,6 +29,11 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>Returns a task that completes when another target is found, which ends a pause.</summary>
     public Func<Task>? Found { get; init; }
 
+    /// <summary>Says which targets to try last; null: only those that have just failed.</summary>
+    public Func<TTarget, TargetHealth>? Health { get; init; }
+
+    public RetryPolicy Policy => policy;
+
     /// <param name="targets">In the order in which they are tried, those suspected last.</param>
     /// <param name="attempt">Makes one attempt, within the given time.</param>
     /// <param name="later">The targets of the rounds after the first; null: the same.</param>
@@ -70,7 +75,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         var run = new OperationState<TReply>(operation, policy, time.GetTimestamp());
         for (var round = 0; ; round++)
         {
-            foreach (var target in _suspected.Order(targets))
+            foreach (var target in InOrder(targets))
             {
                 var name = target.ToString()!;
                 var began = time.GetTimestamp();
@@ -95,6 +100,26 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             if (found is not null && later?.Invoke().Except(targets).Any() == true) run.BeginRound();
             else if (await PauseAsync(run, round, found, cancellation).ConfigureAwait(false) is { } over) return over;
             targets = later?.Invoke() ?? targets;
+        }
+    }
+
+    private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>
+        Health is null || targets.Count == 1 ? _suspected.Order(targets) : HealthiestFirst(targets, Health);
+
+    /// <summary>Chooses each target when its turn comes: the wait for one node may reveal that others hang.</summary>
+    private IEnumerable<TTarget> HealthiestFirst(IReadOnlyList<TTarget> targets, Func<TTarget, TargetHealth> health)
+    {
+        while (targets.Count > 0)
+        {
+            var next = HealthOf(targets[0]) == TargetHealth.Good ? targets[0] : targets.MinBy(HealthOf)!;
+            yield return next;
+            targets = [.. targets.Except([next])];
+        }
+
+        TargetHealth HealthOf(TTarget target)
+        {
+            var known = health(target);
+            return known < TargetHealth.Suspected && _suspected.IsSuspect(target) ? TargetHealth.Suspected : known;
         }
     }
 
@@ -154,6 +179,6 @@ internal sealed class SuspectedTargets<TTarget>(TimeProvider time) where TTarget
     public IReadOnlyList<TTarget> Order(IReadOnlyList<TTarget> targets) =>
         targets.Count == 1 || _since.IsEmpty ? targets : [.. targets.OrderBy(IsSuspect)];
 
-    private bool IsSuspect(TTarget target) =>
+    public bool IsSuspect(TTarget target) =>
         _since.TryGetValue(target, out var since) && time.GetElapsedTime(since) < Memory;
 }

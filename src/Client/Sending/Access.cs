@@ -19,6 +19,9 @@ internal sealed record Access(string? CaFile = null, string? Token = null, Func<
     /// <summary>Gets the problems that no retry solves: a file that cannot be used, a refused certificate.</summary>
     public Action<string>? Warn { get; init; }
 
+    /// <summary>Resolves the host names of the nodes.</summary>
+    public HostNames Names { get; init; } = HostNames.System;
+
     public void Authorize(HttpRequestMessage message) => Authorize(message, Token);
 
     public static void Authorize(HttpRequestMessage message, string? token)

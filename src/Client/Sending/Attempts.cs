@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using OrleansKv.Client.Retrying;
@@ -7,15 +8,24 @@ namespace OrleansKv.Client;
 /// <summary>Makes single attempts, and reports for each whether it may have taken effect.</summary>
 internal sealed class Attempts : IDisposable
 {
+    /// <summary>The reason of an attempt that was ended before its time limit.</summary>
+    public const string GivenUp = "no answer, although other nodes answer";
+
     private static readonly TimeSpan ProxyPause = TimeSpan.FromSeconds(1);
 
     /// <summary>How often an attempt without an answer asks whether its node is lost.</summary>
-    private static readonly TimeSpan SilenceCheck = TimeSpan.FromMilliseconds(300);
+    public static readonly TimeSpan SilenceCheck = TimeSpan.FromMilliseconds(300);
+
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly string NoConnection = $"no connection within {ConnectTimeout.TotalSeconds} s";
 
     private readonly HttpMessageInvoker _http;
     private readonly TimeProvider _time;
     private readonly Access _access;
     private readonly bool _isOwnHandler;
+
+    /// <summary>The addresses of the servers whose host names have been resolved once.</summary>
+    private readonly ConcurrentDictionary<string, object?> _resolved = new();
 
     /// <param name="handler">Null: a handler of its own, disposed with this object.</param>
     /// <param name="access">Null: no credentials. Its certificates are used only without a handler.</param>
@@ -48,6 +58,32 @@ internal sealed class Attempts : IDisposable
                 : OfForeignServer(request, reply);
     }
 
+    /// <summary>
+    /// Waits for the first lookup of the server's name. A request without retries calls it first, so that slow DNS does
+    /// not use up its time limit. Later connections do not wait for slow DNS.
+    /// </summary>
+    /// <returns>Why the name was not resolved; null if it was, or if a handler of the user resolves it.</returns>
+    /// <param name="limit">Ends the wait as a failure, without an exception.</param>
+    public async Task<Attempt<KvReply>.Refused?> ResolveAsync(Server server, CancellationToken limit)
+    {
+        if (!_isOwnHandler || _resolved.ContainsKey(server.Address)) return null;
+        var host = new Uri(server.Address).IdnHost;
+        try
+        {
+            await _access.Names.ResolveAsync(host, HostNames.MaxLookup, limit).ConfigureAwait(false);
+            _resolved[server.Address] = null;
+            return null;
+        }
+        catch (Exception e) when (e is SlowDnsException or OperationCanceledException)
+        {
+            return new(new SlowDnsException(host).Message) { Cause = FailureCause.SlowDns };
+        }
+        catch (DnsException e)
+        {
+            return new(e.Message) { Cause = FailureCause.UnresolvedName };
+        }
+    }
+
     /// <summary>Returns an answer whose body has not arrived yet; the time limit applies to its headers only.</summary>
     /// <exception cref="HttpRequestException">There was no answer.</exception>
     public Task<HttpResponseMessage> OpenAsync(
@@ -61,11 +97,17 @@ internal sealed class Attempts : IDisposable
     {
         using var timeout = new CancellationTokenSource(maxWait, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        using var check = isLost is null ? null : CancelIfLost(server, isLost, linked);
+        using var check = isLost is null ? null : linked.CancelWhen(() => isLost(server), SilenceCheck, _time);
         using var message = ToMessage(server, request);
         var address = message.RequestUri;
         try
         {
+            // A separate step, so that a change whose time ends here is known not to have been sent.
+            if (await ResolveAsync(server, linked.Token).ConfigureAwait(false) is { } unresolved)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                return (null, unresolved);
+            }
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);
             // A handler that follows redirects makes a GET of a POST.
@@ -77,24 +119,10 @@ internal sealed class Attempts : IDisposable
             return (null, timeout.IsCancellationRequested
                 ? new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s")
                 : linked.IsCancellationRequested
-                ? new Attempt<KvReply>.Lost("no answer, and the other nodes do not reach it either")
+                ? new Attempt<KvReply>.Lost(GivenUp)
                 : FailureOf(e, isRedirected: message.RequestUri != address));
         }
     }
-
-    private ITimer CancelIfLost(Server server, Func<Server, bool> isLost, CancellationTokenSource attempt) =>
-        _time.CreateTimer(
-            _ =>
-            {
-                try
-                {
-                    if (isLost(server)) attempt.Cancel();
-                }
-                catch (ObjectDisposedException)
-                {
-                    // The attempt has just ended.
-                }
-            }, null, SilenceCheck, SilenceCheck);
 
     private async Task<bool> IsNodeAsync(
         Server server, KvRequest question, TimeSpan maxWait, CancellationToken cancellation) =>
@@ -155,6 +183,8 @@ internal sealed class Attempts : IDisposable
     /// <param name="isRedirected">A handler followed a redirect: the request was sent, if only to get it.</param>
     private Attempt<KvReply> FailureOf(Exception e, bool isRedirected) => e switch
     {
+        HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } } http
+            when _isOwnHandler && NeverSent(http) => new Attempt<KvReply>.Refused(NoConnection),
         HttpRequestException http when NeverSent(http) && !isRedirected => new Attempt<KvReply>.Refused(ReasonOf(http))
         {
             Cause = http.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
@@ -163,7 +193,7 @@ internal sealed class Attempts : IDisposable
         },
         // The same exception means in any other handler that an answer took too long.
         OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler =>
-            new Attempt<KvReply>.Refused("no connection within 2 s"),
+            new Attempt<KvReply>.Refused(NoConnection),
         // HttpClient throws a SocketException if a connection ends in the moment in which it is established.
         HttpRequestException or IOException or SocketException =>
             new Attempt<KvReply>.Lost($"the connection broke: {ReasonOf(e)}"),
@@ -179,15 +209,21 @@ internal sealed class Attempts : IDisposable
         return message;
     }
 
-    private static SocketsHttpHandler NewHandler(Access access) => new()
+    private static SocketsHttpHandler NewHandler(Access access)
     {
-        UseProxy = false,
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        ConnectTimeout = TimeSpan.FromSeconds(2),
-        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-        ConnectCallback = access.CaFile is { } file ? new ClientTls(file, access).ConnectAsync : null,
-    };
+        // A lookup ends before the handler's limit does, so that its failure names DNS.
+        var dialer = new Dialer(ConnectTimeout) { Names = access.Names, MaxLookup = ConnectTimeout / 2 };
+        return new()
+        {
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = ConnectTimeout,
+            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
+            ConnectCallback =
+                access.CaFile is { } file ? new ClientTls(file, access, dialer).ConnectAsync : dialer.OpenAsync,
+        };
+    }
 
     private TimeSpan? RetryAfter(RetryConditionHeaderValue? header) =>
         header?.Delta ?? (header?.Date is { } date ? date - _time.GetUtcNow() : null);
@@ -210,9 +246,10 @@ internal sealed class Attempts : IDisposable
     public static string ReasonOf(Exception e) => e.GetBaseException() is SocketException socket
         ? socket.SocketErrorCode switch
         {
+            _ when socket is DnsException => socket.Message,
             SocketError.ConnectionRefused => "connection refused",
             SocketError.ConnectionReset or SocketError.NotConnected => "connection reset",
-            SocketError.HostNotFound or SocketError.TryAgain => "unknown host",
+            SocketError.HostNotFound or SocketError.TryAgain => "unknown host: DNS did not resolve its name",
             var code => code.ToString(),
         }
         : TlsFailure.Explain(e.GetBaseException());

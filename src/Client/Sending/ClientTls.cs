@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
@@ -8,7 +7,7 @@ namespace OrleansKv.Client;
 
 /// <summary>Opens the connections of a client that has a CA file, each with the file as it is then.</summary>
 /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
-internal sealed class ClientTls(string caFile, Access access)
+internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
 {
     private readonly ReloadedFile<X509Certificate2Collection> _authorities =
         new(caFile, content => new CertificateFile($"The CA file {caFile}", content).Certificates());
@@ -20,18 +19,16 @@ internal sealed class ClientTls(string caFile, Access access)
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext target, CancellationToken cancellation)
     {
         var address = target.InitialRequestMessage.RequestUri!;
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var connection = await dialer.OpenAsync(target, cancellation).ConfigureAwait(false);
+        if (address.Scheme != Uri.UriSchemeHttps) return connection;
         try
         {
-            await socket.ConnectAsync(target.DnsEndPoint, cancellation).ConfigureAwait(false);
-            var connection = new NetworkStream(socket, ownsSocket: true);
-            if (address.Scheme != Uri.UriSchemeHttps) return connection;
             return await TlsConnection.SecureAsync(connection, target, OptionsFor(address), cancellation)
                 .ConfigureAwait(false);
         }
         catch
         {
-            socket.Dispose();
+            await connection.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }

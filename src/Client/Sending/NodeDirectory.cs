@@ -1,6 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using OrleansKv.Client.Retrying;
 
@@ -24,6 +22,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long one server is asked alone. Several nodes may hang, and their waits must not add up.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The longest pause between two probes of an address that this client cannot reach.</summary>
     private static readonly TimeSpan MaxProbePause = TimeSpan.FromMinutes(1);
@@ -117,15 +118,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// <summary>Whether two hosts have an IP address in common.</summary>
     private static async Task<bool> IsSameHostAsync(string one, string other)
     {
-        try
-        {
-            return (await Dns.GetHostAddressesAsync(one).ConfigureAwait(false))
-                .Intersect(await Dns.GetHostAddressesAsync(other).ConfigureAwait(false)).Any();
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException)
-        {
-            return false;
-        }
+        var found = await Task.WhenAll(HostNames.System.TryResolveAsync(one), HostNames.System.TryResolveAsync(other))
+            .ConfigureAwait(false);
+        return found[0].Intersect(found[1]).Any();
     }
 
     private static ITimer Tick(WeakReference<NodeDirectory> target, TimeProvider time)
@@ -142,14 +137,20 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
     private async Task AskInTurnAsync()
     {
-        foreach (var server in Sources())
+        var sources = Sources();
+        var answers = Staggered.RunAsync(
+            sources, async server => (server, await AskAsync(server).ConfigureAwait(false)), HeadStartOf, _time);
+        await foreach (var answer in answers.ConfigureAwait(false))
         {
-            if (await AskAsync(server).ConfigureAwait(false) is not { } status) continue;
+            if (await answer.ConfigureAwait(false) is not (var server, { } status)) continue;
             var isNode = await IsAddressOfAsync(server, status).ConfigureAwait(false);
             lock (_gate)
                 if (Take(server, status, isNode))
                     return;
         }
+
+        // The given addresses may be those of a balancer, which is not bypassed before its time is up.
+        TimeSpan HeadStartOf(int source) => !_areGivenNodes && source == given.Count - 1 ? MaxWait : HeadStart;
     }
 
     /// <summary>The addresses of a balancer come first, and those of the nodes only if it fails.</summary>

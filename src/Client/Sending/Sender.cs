@@ -3,28 +3,53 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>Sends a request and retries it, for the client and the command line.</summary>
-internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts) : IDisposable
+/// <param name="probes">Null if the servers must get no other requests than those of the caller.</param>
+internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerProbes? probes) : IDisposable
 {
     public Attempts Attempts => attempts;
 
     /// <param name="later">The servers of the rounds after the first; null: the same.</param>
-    /// <param name="isLost">Whether to give up on a silent server early; null: never.</param>
+    /// <param name="isLost">Whether the cluster has given up on a server; null: only the probes decide.</param>
+    /// <param name="probesFirst">Whether the first attempt waits until its server has answered a probe.</param>
     public async Task<RetryResult<KvReply>> SendAsync(
         string name, IReadOnlyList<Server> servers, KvRequest request, TimeSpan? deadline,
-        CancellationToken cancellation, Func<IReadOnlyList<Server>>? later = null, Func<Server, bool>? isLost = null)
+        CancellationToken cancellation, Func<IReadOnlyList<Server>>? later = null, Func<Server, bool>? isLost = null,
+        bool probesFirst = false)
     {
-        if (request.Repetition == Repetition.Never) isLost = null;
+        var isSentOnce = request.Repetition == Repetition.Never;
+        // A request that cannot be sent again must not go to a node that hangs.
+        if (probes is not null && (probesFirst || (isSentOnce && servers.Count > 1)))
+        {
+            var start = attempts.Time.GetTimestamp();
+            var whole = deadline ?? loop.Policy.Deadline;
+            await probes.ProbeFirstAsync(CurrentServers, whole, cancellation).ConfigureAwait(false);
+            var spent = attempts.Time.GetElapsedTime(start);
+            deadline = spent < whole / 2 ? whole - spent : whole / 2;
+            servers = CurrentServers();
+        }
+        probes?.Refresh(servers);
         var age = new RepeatAge(attempts.Time);
+        Func<Server, bool>? givesUp = isSentOnce || probes is null ? null : GivesUp;
         var ending = await loop.RunAsync<KvReply>(
             new(name, request.Repetition, deadline), servers,
             (server, maxWait, stop) => request.Repetition == Repetition.Read
-                ? attempts.TryAsync(server, request, maxWait, stop, isLost)
+                ? attempts.TryAsync(server, request, maxWait, stop, givesUp)
                 : age.TryAsync(since => attempts.TryAsync(
-                    server, request with { Age = since, Received = age.Received }, maxWait, stop, isLost)),
+                    server, request with { Age = since, Received = age.Received }, maxWait, stop, givesUp)),
             cancellation, later).ConfigureAwait(false);
         return ending is RetryResult<KvReply>.Answered(var reply, { } lost)
             ? new RetryResult<KvReply>.Answered(reply with { Lost = lost })
             : ending;
+
+        IReadOnlyList<Server> CurrentServers() => later?.Invoke() ?? servers;
+
+        bool GivesUp(Server server)
+        {
+            if (isLost?.Invoke(server) == true) return true;
+            if (CurrentServers() is not [_, _, ..] all || !probes!.IsLost(server, all)) return false;
+            // The last attempt of a change gets all its time: giving up could only make the outcome unknown.
+            return request.Repetition != Repetition.InWindow || age.LostAnswers < loop.Policy.LostAnswerRetries;
+        }
     }
 
     public void Dispose() => attempts.Dispose();

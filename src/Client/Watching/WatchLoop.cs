@@ -22,6 +22,9 @@ internal abstract record WatchStep
     /// <param name="WasOpen">The server had accepted the watch.</param>
     public sealed record Lost(Server Server, string Reason, bool WasOpen) : WatchStep;
 
+    /// <summary>The watch has closed its stream to a slow or silent server, and resumes at a better one.</summary>
+    public sealed record Left(Server Server, string Reason) : WatchStep;
+
     /// <summary>No server will accept such a watch.</summary>
     public sealed record Rejected(KvReply Reply) : WatchStep;
 
@@ -40,9 +43,10 @@ internal sealed record WatchTiming(TimeSpan Open, TimeSpan Silence, RetryPolicy 
 /// </summary>
 /// <param name="current">The server to connect to.</param>
 /// <param name="leave">Called when a connection to a server has ended.</param>
+/// <param name="route">Null: the watch stays at a server until its connection ends.</param>
 internal sealed class WatchLoop(
     Attempts attempts, WatchTiming timing, TimeProvider time, Random random, Func<Server> current,
-    Action<Server> leave, string prefix, WatchOptions options)
+    Action<Server> leave, string prefix, WatchOptions options, WatchRoute? route)
 {
     private readonly DeliveredRevisions? _revisions = options.History ? new() : null;
     private string? _token = options.ResumeAfter;
@@ -60,14 +64,16 @@ internal sealed class WatchLoop(
         while (true)
         {
             if (RestartSnapshot() is { } restart) yield return restart;
-            var server = current();
+            var server = route?.Choose(current()) ?? current();
             var (response, end) = await OpenAsync(server, cancellationToken).ConfigureAwait(false);
             if (response is not null)
             {
                 yield return new WatchStep.Opened(server);
                 using (response)
                 {
-                    var items = ReadAsync(response, cancellationToken).GetAsyncEnumerator(cancellationToken);
+                    using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+                    using var guard = route?.GuardStream(server, reading);
+                    var items = ReadAsync(response, reading.Token).GetAsyncEnumerator(reading.Token);
                     await using var disposing = items.ConfigureAwait(false);
                     while (true)
                     {
@@ -80,9 +86,13 @@ internal sealed class WatchLoop(
                         // Only now: an event that the caller did not process is delivered again.
                         Note(items.Current);
                     }
+                    if (route is not null && reading.IsCancellationRequested)
+                        end = new WatchStep.Left(server, route.WhyLeft(server));
                 }
             }
             yield return end!;
+            if (end is WatchStep.Left) continue;
+            if (end is WatchStep.Lost) route?.NoteFailure(server);
             leave(server);
             await Task.Delay(timing.Pauses.Pause(_failures++, random), time, cancellationToken)
                 .ConfigureAwait(false);
@@ -98,10 +108,15 @@ internal sealed class WatchLoop(
             Accept = "text/event-stream",
             LastEventId = _token,
         };
+        using var opening = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var guard = route?.GuardOpening(server, opening);
+        var unresolved = await attempts.ResolveAsync(server, opening.Token).ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(timing.Open, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, opening.Token);
         try
         {
+            cancellation.ThrowIfCancellationRequested();
+            if (unresolved is not null) return (null, new WatchStep.Lost(server, unresolved.Reason, WasOpen: false));
             var response = await attempts.OpenAsync(server, request, linked.Token).ConfigureAwait(false);
             if (AnswerOrigin.IsWatch(response))
             {
@@ -116,7 +131,8 @@ internal sealed class WatchLoop(
         catch (Exception e) when (Attempts.IsFailure(e))
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
-            return (null, new WatchStep.Lost(server, ReasonOf(e), WasOpen: false));
+            var reason = opening.IsCancellationRequested ? Attempts.GivenUp : ReasonOf(e);
+            return (null, new WatchStep.Lost(server, reason, WasOpen: false));
         }
     }
 

@@ -32,6 +32,9 @@ internal sealed class FakeServer : IAsyncDisposable
         set => _api.Problem = value;
     }
 
+    /// <summary>Whether it leaves every request unanswered, even one for its status.</summary>
+    public bool Hangs { get; set; }
+
     /// <summary>Answers instead of the store when it returns true.</summary>
     public Func<HttpContext, Task<bool>> Fault { get; set; } = _ => Task.FromResult(false);
 
@@ -83,6 +86,7 @@ internal sealed class FakeServer : IAsyncDisposable
             Requests.Enqueue(Seen.Of(context, target));
             if (await Fault(context)) return;
         }
+        if (Hangs) await new TaskCompletionSource().Task.WaitAsync(context.RequestAborted);
         await _api.AnswerAsync(context, target);
     }
 }

@@ -21,6 +21,8 @@ internal sealed class KvCluster : IAsyncDisposable
         var store = new MemoryStore(clock);
         var nodes = new List<KvNode>();
         for (var i = 0; i < count; i++) nodes.Add(await KvNode.StartAsync(store, clock));
+        // A client of several nodes probes them whenever this machine is slow.
+        foreach (var node in nodes) node.ExemptsStatus = count > 1;
         return new(nodes);
     }
 

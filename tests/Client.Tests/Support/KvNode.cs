@@ -28,6 +28,9 @@ internal sealed class KvNode : IAsyncDisposable
     /// <summary>Replaces the API; it may call it.</summary>
     public Func<HttpContext, Func<Task>, Task> Fault { get; set; } = (_, next) => next();
 
+    /// <summary>Whether requests for the status bypass the faults and the record of requests.</summary>
+    public bool ExemptsStatus { get; set; }
+
     public static async Task<KvNode> StartAsync(
         IKeyValueStore store, TimeProvider clock, Action<ListenOptions>? listen = null)
     {
@@ -69,6 +72,7 @@ internal sealed class KvNode : IAsyncDisposable
     {
         var request = context.Request;
         var target = request.Path + request.QueryString;
+        if (ExemptsStatus && target == "/_/cluster") return next();
         Requests.Enqueue((request.Method, target, request.Headers["Idempotency-Key"].ToString()));
         return Fault(context, next);
     }

@@ -98,7 +98,7 @@ function card(name) {
     setText(share, owns(node));
     FIGURES.forEach(([, read], i) => setText(values[i], read(node)));
     setText(more, node.applicationKeys ? `Applications have ${keyCount(node.applicationKeys)} in addition.` : '');
-    setText(problem, sentence(node.problem) || silence(node, cluster));
+    setText(problem, `${node.slow ?? ''} ${sentence(node.problem)}`.trim() || silence(node, cluster));
     problem.hidden = problem.textContent === '';
     replace.hidden = node.state !== 'mute';
   }

@@ -7,6 +7,7 @@ export const STATES = {
   up: { word: 'Up', is: 'is up', shape: 'disc', tone: 'good' },
   starting: { word: 'Starting', is: 'is starting', shape: 'half', tone: 'wait' },
   behind: { word: 'Catching up', is: 'is catching up', shape: 'half', tone: 'wait' },
+  slow: { word: 'Slow', is: 'is slow', shape: 'triangle', tone: 'wait' },
   joining: { word: 'Joining', is: 'is joining with a new disk', shape: 'half', tone: 'wait' },
   leaving: { word: 'Leaving', is: 'is leaving', shape: 'half', tone: 'wait' },
   outside: { word: 'Not added', is: 'is not a voter', shape: 'ring', tone: 'none' },
@@ -40,6 +41,7 @@ export function nodeOf(seen, report, rate, previous, cluster) {
     state: standingOf(seen, report, cluster) ?? stateOf(seen, report, others, lag, previous, cluster),
     problem: report?.problem ?? damage(report?.scrub?.lastProblem) ?? ignored(report?.fileProblem)
       ?? unsaved(report?.backup?.schedule?.problem),
+    slow: seen.slow ? `It is slow, and owns no keys: ${seen.slow}.` : '',
     backup: report?.backup,
     busyKeys: report?.busyKeys,
     silent: seen.silentSeconds,
@@ -87,6 +89,7 @@ function stateOf(seen, report, others, lag, previous, { change }) {
   if (change?.joining.includes(seen.node)) return 'joining';
   if (change && !change.to.includes(seen.node)) return 'leaving';
   if (seen.diskFull) return 'full';
+  if (seen.slow) return 'slow';
   // Right after a start a node has not examined anything yet; later only a real arrear counts.
   const isLate = others.some(node => node.state === 'up' && node.caughtUp === false)
     && (lag > USUAL_LAG || previous !== 'up');
@@ -110,7 +113,7 @@ export function summaryOf({ nodes, self, cluster, error }) {
   if (cluster.change) return changeOf(cluster);
   const members = nodes.filter(node => isMember(node.name, cluster));
   const troubled = members.filter(node => node.state !== 'up');
-  const serving = members.filter(node => ['up', 'behind', 'full'].includes(node.state));
+  const serving = members.filter(node => ['up', 'behind', 'full', 'slow'].includes(node.state));
   return {
     title: troubled.length === 0
       ? 'All nodes are up'
