@@ -8,7 +8,8 @@ namespace OrleansKv.Client.Tests;
 /// <summary>docs/configuration.md, Names.</summary>
 public sealed class NameTests
 {
-    private const string Host = "kv1.test";
+    /// <summary>A name that the nodes accept in requests. The tests decide what it resolves to.</summary>
+    private const string Host = "localhost";
 
     private static readonly IPAddress[] First = [IPAddress.Loopback];
     private static readonly IPAddress[] Second = [IPAddress.Parse("127.0.0.2")];

@@ -22,7 +22,7 @@ internal static class SlowPart
         var etcd = new[] { Clusters.EtcdGrpc, Clusters.Etcd }.Where(options.Systems.Contains).Take(1);
         string[] systems = [.. stores, .. etcd];
         if (systems.Length == 0)
-            throw new BenchException("'slow' needs one of --systems store,baseline,etcd,etcd-grpc");
+            throw new BenchException("'slow' needs store, baseline or etcd among the --systems");
         foreach (var name in systems) await ThrottleNodesAsync(name, options, turns);
         foreach (var name in stores) await DelayReadsAsync(name, options, turns);
         Console.WriteLine($"\n{turns.Summary()}");
