@@ -18,6 +18,9 @@ internal sealed record SiloSettings(
     /// <summary>The node's TLS certificates; null if the silo's ports do not use TLS.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
+    /// <summary>The hosts of the other silos, each with its peer port, which listens before the silo does.</summary>
+    public IReadOnlyList<DnsEndPoint> OtherNodes { get; init; } = [];
+
     /// <exception cref="StartException">The membership or an address is missing or wrong.</exception>
     public static SiloSettings Of(NodeOptions node, MembershipOptions membership)
     {
@@ -29,6 +32,7 @@ internal sealed record SiloSettings(
             membership, TimeSpan.FromMilliseconds(2 * node.Timing.Operation))
         {
             Certificates = node.Certificates,
+            OtherNodes = [.. OtherNodesOf(node)],
         };
     }
 
@@ -48,19 +52,24 @@ internal sealed record SiloSettings(
     {
         var advertised = new ListenAddress("silo", Address);
         if (advertised.IsFixed) return advertised.EndPoint;
-        var found = await Dns.GetHostAddressesAsync(advertised.Host, cancellation);
-        // The name of a machine often resolves to its loopback address on the machine itself.
-        var best = found.OrderBy(IPAddress.IsLoopback).FirstOrDefault()
-            ?? throw new SocketException((int)SocketError.HostNotFound);
-        return new(best, advertised.Port);
+        var found = await HostNames.System.ResolveCurrentAsync(advertised.Host, cancellation);
+        return new(await AdvertisedAddress.ChooseAsync(found, OtherNodes, cancellation), advertised.Port);
     }
 
     /// <returns>
     /// A monitor for DNS changes of the silo's host name; null if the host is an IP address or localhost.
     /// </returns>
     public AddressWatch? Watch(IPAddress joined) => new ListenAddress("silo", Address) is { IsFixed: false } named
-        ? new(joined, cancellation => Dns.GetHostAddressesAsync(named.Host, cancellation))
+        ? new(joined, cancellation => HostNames.System.ResolveCurrentAsync(named.Host, cancellation))
         : null;
+
+    private static IEnumerable<DnsEndPoint> OtherNodesOf(NodeOptions node)
+    {
+        foreach (var (_, other) in node.Nodes.Where(listed => listed.Key != node.Node))
+            if (ListenAddress.TryParse(other.Silo ?? "", out var host, out _)
+                && ListenAddress.TryParse(other.Peer, out _, out var port))
+                yield return new(host, port);
+    }
 
     private static string Given(NodeOptions node, string? text, string what) => text is { Length: > 0 }
         ? text

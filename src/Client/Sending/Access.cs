@@ -23,6 +23,9 @@ internal sealed record Access(string? CaFile = null, string? Token = null, Func<
     /// </summary>
     public Action<string>? Warn { get; init; }
 
+    /// <summary>Resolves the host names of the nodes.</summary>
+    public HostNames Names { get; init; } = HostNames.System;
+
     public void Authorize(HttpRequestMessage message) => Authorize(message, Token);
 
     public static void Authorize(HttpRequestMessage message, string? token)
