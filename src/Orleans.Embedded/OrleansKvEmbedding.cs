@@ -61,14 +61,18 @@ public static class OrleansKvEmbedding
 
     /// <summary>
     /// Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
-    /// clock is ahead would evict every silo that joins, for taking too long; such silos are probed anyway.
+    /// clock is ahead would take every new silo for dead, because it seems to have started long ago.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {
         services.TryAddKeyedSingleton<TimeProvider>(
             TimeProviderNames.Membership,
             (s, _) => new MonotonicTime(s.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.SystemTimers)));
-        services.Configure<ClusterMembershipOptions>(o => o.EvictWhenMaxJoinAttemptTimeExceeded = false);
+        services.Configure<ClusterMembershipOptions>(o =>
+        {
+            o.EvictWhenMaxJoinAttemptTimeExceeded = false;
+            o.SiloGenerationRetirementAge = null;
+        });
     }
 
     /// <summary>

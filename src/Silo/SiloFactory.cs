@@ -45,8 +45,7 @@ internal static class SiloFactory
         builder.UseOrleans(silo =>
         {
             Configure(silo, options, address);
-            silo.Services.AddKeyedSingleton<TimeProvider>(
-                TimeProviderNames.Membership, new MembershipTime(replica.Cluster.StoreTime));
+            UseStoreTime(silo.Services, replica.Cluster.StoreTime);
             SiloPortGuard.LimitConnections(silo, closing);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access, replica);
             SiloPortGuard.Guard(silo);
@@ -64,6 +63,14 @@ internal static class SiloFactory
         return builder.Build();
     }
 
+    /// <summary>The membership begins from the time of the store, which one wrong clock does not move.</summary>
+    private static void UseStoreTime(IServiceCollection services, TimeProvider store)
+    {
+        services.AddKeyedSingleton<TimeProvider>(TimeProviderNames.Membership, new MembershipTime(store));
+        services.AddSingleton(all => ActivatorUtilities.CreateInstance<SiloIdentity>(all, store));
+        services.AddSingleton<ILocalSiloDetails>(all => all.GetRequiredService<SiloIdentity>());
+    }
+
     private static void Configure(ISiloBuilder silo, SiloSettings options, IPEndPoint address)
     {
         silo.Configure<ClusterOptions>(o => o.ClusterId = o.ServiceId = ClusterName.Default);
@@ -76,8 +83,6 @@ internal static class SiloFactory
             o.GatewayListeningEndpoint = options.Gateway.EndPoint;
         });
         silo.Configure<ClusterMembershipOptions>(DetectFailures);
-        silo.Services.AddSingleton<SiloIdentity>();
-        silo.Services.AddSingleton<ILocalSiloDetails>(services => services.GetRequiredService<SiloIdentity>());
         // Silos publish their load to each other; placement here does not use it.
         silo.Configure<DeploymentLoadPublisherOptions>(o => o.DeploymentLoadPublisherRefreshTime = LoadPause);
         silo.Configure<GrainCollectionOptions>(
@@ -103,6 +108,8 @@ internal static class SiloFactory
         // The others would compare its start with their own clocks, so one that is ahead would evict every new silo.
         // They probe a joining silo anyway, and its node marks it dead before the next start.
         o.EvictWhenMaxJoinAttemptTimeExceeded = false;
+        // After a step back, the generation of a new silo would look too old, and the silo dead.
+        o.SiloGenerationRetirementAge = null;
         o.DefunctSiloExpiration = TimeSpan.FromHours(1);
     }
 }

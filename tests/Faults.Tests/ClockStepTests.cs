@@ -38,7 +38,8 @@ public sealed class ClockStepTests(ITestOutputHelper output) : IAsyncLifetime
         Cluster.C.Pause();
         output.WriteLine($"evicted after {await LocalCluster.SeeSilosAsync(2, Cluster.AllBut(Cluster.C))}");
         foreach (var lease in leases)
-            await Poll.UntilAsync($"{lease} ends", async () => (await Cluster.A.Client.LocalAsync(lease)).Status == 404);
+            await Poll.UntilAsync(
+                $"{lease} ends", async () => (await Cluster.A.Client.LocalAsync(lease)).Status == 404);
         Cluster.C.Resume();
         await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
     }
@@ -115,7 +116,8 @@ public sealed class ClockStepTests(ITestOutputHelper output) : IAsyncLifetime
 
         async Task PutFirstAsync(string key)
         {
-            await Poll.UntilAsync("C serves", async () => (await Cluster.C.Client.PutAsync(key, "1", ttl: 90)).IsSuccess);
+            await Poll.UntilAsync(
+                "C serves", async () => (await Cluster.C.Client.PutAsync(key, "1", ttl: 90)).IsSuccess);
             var expiry = (await Cluster.A.Client.ReadAsync(key)).Json().GetProperty("expiresAt").GetDateTimeOffset();
             Assert.True(expiry < DateTimeOffset.UtcNow.AddHours(1), $"{key} expires at {expiry}");
         }
@@ -179,7 +181,8 @@ public sealed class ClockStepTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private static Task<TimeSpan> LogsAsync(Node node, string text) => Poll.UntilAsync(
-        $"{node.Name} logs '{text}'", () => node.Process.Output.Any(line => line.Contains(text)), state: () => node.Log);
+        $"{node.Name} logs '{text}'", () => node.Process.Output.Any(line => line.Contains(text)),
+        state: () => node.Log);
 
     private LocalCluster Use(LocalCluster cluster)
     {

@@ -27,6 +27,10 @@ public sealed class EmbeddedClockTests : IAsyncLifetime
         await StepAsync(TimeSpan.FromHours(-1), "back");
         await DepositAsync();
         await Bank.KillAsync(2);
+        // With Orleans' defaults, the eviction takes longer than one wait allows.
+        await Poll.UntilAsync(
+            "silo 0 misses two probes", () => Bank[0].Output.Any(line => line.Contains("failed probes is 2")),
+            state: () => Bank.Logs);
         await DepositAsync();
         await Bank.StartAsync(2);
         await DepositAsync();

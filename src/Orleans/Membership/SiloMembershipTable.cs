@@ -19,6 +19,7 @@ internal sealed class SiloMembershipTable(
 
     private readonly SiloStop _stop = store.Stop;
     private volatile MembershipTableData? _last;
+    private volatile bool _hasJoined;
 
     /// <summary>Why the stop could not be recorded, until Orleans has retried that change of status.</summary>
     private volatile string? _failure;
@@ -31,7 +32,7 @@ internal sealed class SiloMembershipTable(
     {
         try
         {
-            if (_failure is null) return _last = await base.ReadAllAsync(cancellationToken);
+            if (_failure is null) return _last = WithoutFalseSuccessors(await base.ReadAllAsync(cancellationToken));
         }
         catch (OrleansException e) when (_stop.HasBegun && _last is not null)
         {
@@ -60,5 +61,18 @@ internal sealed class SiloMembershipTable(
             _failure = e.Message; // success cannot be reported yet: Orleans would announce the next version
             throw;
         }
+    }
+
+    /// <summary>
+    /// Hides the dead silos at this address that started by a later clock, until this silo has its row. Orleans would
+    /// take them for its successors and end the process, at every start until the clock had caught up.
+    /// </summary>
+    private MembershipTableData WithoutFalseSuccessors(MembershipTableData table)
+    {
+        if (table.TryGet(self.SiloAddress) is not null) _hasJoined = true;
+        return _hasJoined ? table : new([.. table.Members.Where(row => !IsFalseSuccessor(row.Item1))], table.Version);
+
+        bool IsFalseSuccessor(MembershipEntry silo) =>
+            silo.Status == SiloStatus.Dead && silo.SiloAddress.IsSuccessorOf(self.SiloAddress);
     }
 }

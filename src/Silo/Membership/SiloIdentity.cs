@@ -11,15 +11,19 @@ namespace OrleansKv.Silo.Membership;
 /// Orleans takes a silo for dead if its address has had a higher generation. Its own generations are the seconds since
 /// 2022, so they fall when a clock is corrected, and overflow in 2090.
 /// </remarks>
+/// <param name="store">The time of the store.</param>
 internal sealed class SiloIdentity(
-    IOptions<SiloOptions> silo, IOptions<ClusterOptions> cluster, IOptions<EndpointOptions> endpoints)
+    TimeProvider store, IOptions<SiloOptions> silo, IOptions<ClusterOptions> cluster,
+    IOptions<EndpointOptions> endpoints)
     : ILocalSiloDetails
 {
     /// <summary>The highest generation that is taken from the clock. It leaves room for all later starts.</summary>
     private const int LastByClock = 2_000_000_000;
 
+    private static readonly DateTimeOffset Epoch = new(2022, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     private readonly IPEndPoint _endpoint = new(endpoints.Value.AdvertisedIPAddress, endpoints.Value.SiloPort);
-    private int _generation = Math.Clamp(SiloAddress.AllocateNewGeneration(), 1, LastByClock);
+    private int _generation = (int)Math.Clamp((store.GetUtcNow() - Epoch).TotalSeconds, 1, LastByClock);
 
     public string Name => silo.Value.SiloName;
 
@@ -34,8 +38,11 @@ internal sealed class SiloIdentity(
     /// <summary>Makes this silo newer than all earlier ones at its address. Called before the silo starts.</summary>
     public async Task FollowEarlierSilosAsync(IMembershipTable table, CancellationToken cancellation)
     {
-        foreach (var (earlier, _) in (await table.ReadAllAsync(cancellation)).Members)
-            if (earlier.SiloAddress.Endpoint.Equals(_endpoint))
-                _generation = Math.Max(_generation, earlier.SiloAddress.Generation + 1);
+        var read = await table.ReadAllAsync(cancellation);
+        var newest = read.Members.Select(row => row.Item1.SiloAddress)
+            .Where(earlier => earlier.Endpoint.Equals(_endpoint))
+            .Select(earlier => earlier.Generation).DefaultIfEmpty().Max();
+        // Adding one could repeat the generation of a row that was removed. The version differs at each start.
+        if (newest >= _generation) _generation = newest + Math.Max(1, read.Version.Version);
     }
 }
