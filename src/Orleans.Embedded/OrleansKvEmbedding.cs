@@ -60,16 +60,19 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Protects Orleans' membership from wrong clocks. Probes get a monotonic clock, or setting the time back would
-    /// suspend failure detection. Eviction for joining too slowly is turned off, or a silo whose clock is ahead would
-    /// evict every joining silo; those are probed anyway.
+    /// Protects the membership from wrong clocks. Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
+    /// clock is ahead would take every new silo for dead, because it seems to have started long ago.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {
         services.TryAddKeyedSingleton<TimeProvider>(
             TimeProviderNames.Membership,
             (s, _) => new MonotonicTime(s.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.SystemTimers)));
-        services.Configure<ClusterMembershipOptions>(o => o.EvictWhenMaxJoinAttemptTimeExceeded = false);
+        services.Configure<ClusterMembershipOptions>(o =>
+        {
+            o.EvictWhenMaxJoinAttemptTimeExceeded = false;
+            o.SiloGenerationRetirementAge = null;
+        });
     }
 
     /// <summary>
