@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Threading.Channels;
 using OrleansKv.Storage;
 
@@ -83,9 +84,11 @@ internal sealed class BacklogPages(IAcceptorStore store)
     private CachedPage Read(long position)
     {
         // Starting at a round number serves the watchers that are a little further behind, too. A full page spans at
-        // least as many numbers as it has rows, so it still reaches beyond the position.
-        var since = position - (position % Page);
+        // least as many numbers as it has rows, so it still reaches beyond the position. A watcher that lacks only a
+        // few changes goes back by only a few.
         var last = store.LastChange;
+        var step = Math.Min(Page, 1L << BitOperations.Log2((ulong)(last - position)));
+        var since = position - (position % step);
         var rows = store.Changes(since, Page);
         Interlocked.Increment(ref _reads);
         var end = rows.Count < Page ? last : rows[^1].Change;
