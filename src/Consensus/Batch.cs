@@ -124,7 +124,7 @@ public sealed class Batch
     private void LowerFutureTimes()
     {
         if (Entry.Lock is not null || Clock?.CorrectionOf(FutureTimes.LatestOf(Entry)) is not { } now) return;
-        var lowered = FutureTimes.Lowered(Entry, now);
+        var lowered = FutureTimes.Lowered(Entry, now, Clock.HasWatchedAllClocks);
         IsAltered |= !ReferenceEquals(lowered, Entry);
         Entry = lowered;
     }

@@ -15,10 +15,11 @@ internal static class FutureTimes
 
     /// <summary>Returns the entry with its future times lowered, except that of its newest id.</summary>
     /// <param name="now">
-    /// The latest time of the store, read after the entry was adopted. No clock has been ahead of it for minutes.
+    /// The latest time of the store, read after the entry was adopted. No clock was seen ahead of it for minutes.
     /// </param>
+    /// <param name="hasWatchedAllClocks">See <see cref="IProposerClock.HasWatchedAllClocks"/>.</param>
     /// <returns>The entry itself if there is nothing to lower.</returns>
-    public static Entry Lowered(Entry entry, long now)
+    public static Entry Lowered(Entry entry, long now, bool hasWatchedAllClocks)
     {
         AppliedChange[] ids = [.. entry.Applied];
 
@@ -26,6 +27,9 @@ internal static class FutureTimes
         // were decided soon after their stamps. The present would be safe too, but would fail the retry that waits.
         var lastPossible = ids.Select(id => id.SentBy).Where(time => !IsAhead(time, now)).DefaultIfEmpty().Max();
         var changedBy = Math.Clamp(lastPossible + LongestWait, now - LongestWait, now);
+
+        // A node that this one cannot reach may have stamped a change wrongly just now. Its retry would look new.
+        if (!hasWatchedAllClocks) changedBy = now;
 
         // The newest id keeps its time for now. A key without a history shows that as the time of its revision, and a
         // revert must not take an old key for one that was just created.

@@ -6,6 +6,11 @@ namespace OrleansKv.Consensus;
 /// </summary>
 internal interface IProposerClock
 {
+    /// <summary>
+    /// Whether this node has reached every voter for minutes, so that no clock can have been ahead unnoticed.
+    /// </summary>
+    bool HasWatchedAllClocks { get; }
+
     /// <summary>Whether the time may have stepped since this retry was dated (rule R148).</summary>
     bool MayBeMisdated(Change change);
 

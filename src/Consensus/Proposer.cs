@@ -277,6 +277,8 @@ public sealed class Proposer(
     private bool AwaitsLastRefusal()
     {
         if (_phase != Phase.Accepting || !_beginsKey || _refusals < _tally.Answers) return false;
+        // A refusal proves that only because the accept was sent once, on streams that repeat nothing. A duplicate
+        // could be refused after the original was stored.
         if (_tally.IsComplete) _batch!.MarkRefused();
         return !_tally.IsComplete;
     }

@@ -60,8 +60,9 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Protects the membership from wrong clocks. Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
-    /// clock is ahead would take every new silo for dead, because it seems to have started long ago.
+    /// Protects the membership from wrong clocks. Orleans' probes wait for a time of day, so no failure would be
+    /// detected after a step back. And a silo whose clock is ahead would take every new silo for dead, because it seems
+    /// to have started long ago.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {

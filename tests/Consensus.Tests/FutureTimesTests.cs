@@ -14,7 +14,8 @@ public sealed class FutureTimesTests
     {
         var times = Array.ConvertAll(before.Split(' '), seconds => long.Parse(seconds) * 1000);
         var ids = times.Skip(1).Select((time, i) => new AppliedChange(new(1, (ulong)i), 2 + i, false, 0, SentBy: time));
-        var lowered = FutureTimes.Lowered(new(1, 3, null, 0, 1, [.. ids]) { SinceTime = times[0] }, 1_000_000);
+        var entry = new Entry(1, 3, null, 0, 1, [.. ids]) { SinceTime = times[0] };
+        var lowered = FutureTimes.Lowered(entry, 1_000_000, hasWatchedAllClocks: true);
         var found = lowered.Applied.Select(id => id.SentBy).Prepend(lowered.SinceTime);
         Assert.Equal(after, string.Join(' ', found.Select(time => time / 1000)));
     }

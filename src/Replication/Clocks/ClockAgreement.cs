@@ -16,6 +16,9 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// <summary>When a clock was last seen ahead of the store's time; at first, the start of this process.</summary>
     private long _aheadAt = time.Uptime;
 
+    /// <summary>When a voter was last found unreachable; at first, the start of this process.</summary>
+    private long _unwatchedAt = time.Uptime;
+
     /// <summary>Since when the known clocks disagree while another one is unknown; null if they do not.</summary>
     private long? _disputedSince;
 
@@ -31,10 +34,14 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// </summary>
     public long HealingWait => Math.Max(timing.Grace, RetryNote.Window);
 
+    /// <inheritdoc cref="IProposerClock.HasWatchedAllClocks"/>
+    public bool HasWatchedAllClocks => time.Uptime - Volatile.Read(ref _unwatchedAt) > RetryNote.Window / 2;
+
     /// <summary>Checks the clocks for jumps and disagreement. Called for every pong, and once a second.</summary>
     public void Observe()
     {
         steps.Observe();
+        if (time.Voters.Any(voter => !voter.IsReachable)) Volatile.Write(ref _unwatchedAt, time.Uptime);
         var median = time.Median;
         if (!median.IsKnown) return;
         Volatile.Write(ref _recent, median.Latest);
