@@ -75,6 +75,8 @@ internal static class ClockMutants
             new(typeof(Expirer), "DueEntry", "at > _cluster.RetryLog.ExpiryTime", "at < 0")),
         Wrong("times are lowered without a wait", "FutureIdsHeal",
             new(typeof(ClockAgreement), "CorrectionOf", "return isSettled &&", "return")),
+        Wrong("times are backdated although a clock was not watched", "AnUnseenClockMayBeAhead",
+            new(typeof(FutureTimes), "Lowered", "if (!hasWatchedAllClocks) changedBy = now;", "")),
         Wrong("a revision ages only from its successor", "AHistoryRecovers",
             new(typeof(EntryHistory), "OldestReplacedAt", "next <= Current.Time", "next >= 0")),
         Wrong("a watch of histories continues", "AWatchOfHistoriesResyncs",

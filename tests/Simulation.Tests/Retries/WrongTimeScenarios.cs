@@ -21,7 +21,7 @@ internal static class WrongTimeScenarios
         AllNodesAreDownDuringAStep, ARestartKeepsAStep, ARestartIsNoStep, ANodeIsCutOffDuringAStep,
         TheTimeStepsWhileARetryWaits, IdsAndClearsFollowTheirNotes, NotesOutliveAStepForward, FutureIdsHeal,
         AFutureClearHeals, NothingHealsWhileAClockIsAhead, AHistoryRecovers, AWatchOfHistoriesResyncs,
-        AStartingNodeWaitsForTheThirdClock, LeasesAndLocksEndAfterAStepBack,
+        AStartingNodeWaitsForTheThirdClock, LeasesAndLocksEndAfterAStepBack, AnUnseenClockMayBeAhead,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <summary>Pings and catch-up are rare, because minutes pass.</summary>
@@ -165,6 +165,18 @@ internal static class WrongTimeScenarios
         s.AwaitHealing();
         s.Put(Counter, 1);
         Expect(true, s.Chosen(Counter).SinceTime > s.World.LatestClock, "the key keeps its time");
+    }
+
+    /// <summary>For all that a proposer knows, the silent node has made those changes just now.</summary>
+    private static void AnUnseenClockMayBeAhead(TransactionScript s)
+    {
+        s.WriteNextYear();
+        s.StepTo(0);
+        s.C.Crash();
+        s.AwaitHealing();
+        Expect(Forgotten, s.Send(s.B, Increment("i"), age: 3000), "the retry that heals the key");
+        s.Pass(15_000);
+        s.Succeed(s.B, Increment("later"), age: 100);
     }
 
     private static void AHistoryRecovers(TransactionScript s)
