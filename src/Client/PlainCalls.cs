@@ -66,7 +66,7 @@ public static class PlainCalls
     /// <summary>Deletes a key.</summary>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">
-    /// The condition failed, the change did not commit, or its outcome is unknown.
+    /// The key exists and the condition failed, the change did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<bool> DeleteAsync(
         this IKeyValueClient client, string key, WriteOptions? options = null,
@@ -115,7 +115,7 @@ public static class PlainCalls
     /// <param name="timeToLive">The time from now until the key expires, or null for no expiry.</param>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">
-    /// The condition failed, the change did not commit, or its outcome is unknown.
+    /// The key exists and the condition failed, the change did not commit, or its outcome is unknown.
     /// </exception>
     public static async Task<bool> TouchAsync(
         this IKeyValueClient client, string key, TimeSpan? timeToLive, WriteOptions? options = null,

@@ -14,7 +14,8 @@ internal sealed class CurrentEntries(StoreClient client, ServerChoice servers)
     private const int Together = 64;
 
     /// <summary>
-    /// The number of listed keys per wanted key at which listing stops being cheaper than single gets.
+    /// The number of listed keys per wanted key at which single gets take over. Listing this many keys costs the
+    /// cluster less than one get.
     /// </summary>
     private const int ListedForOne = 4;
 

@@ -147,7 +147,7 @@ internal abstract partial record BulkFormat
         }
     }
 
-    /// <param name="Titles">The number of lines above the header that are neither blank nor comments.</param>
+    /// <param name="Titles">The number of lines of unrecognized text, such as titles, above the header.</param>
     private sealed record Csv(CsvLayout Layout, int Titles) : BulkFormat
     {
         public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)

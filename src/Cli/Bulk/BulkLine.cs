@@ -174,8 +174,8 @@ internal static class BulkLine
     }
 
     /// <summary>
-    /// Removes the white space from multi-line JSON, since it is the file's layout and not part of the value. JSON on
-    /// one line is kept byte for byte.
+    /// Removes the white space between the tokens of multi-line JSON, since it is the file's layout and not part of the
+    /// value. JSON on one line is kept byte for byte.
     /// </summary>
     private static byte[] WithoutLayout(ReadOnlySpan<byte> json)
     {

@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>Prints the warnings of an import, up to a limit for each kind.</summary>
+/// <summary>Prints the warnings of an import, up to a limit for each kind unless all are requested.</summary>
 internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>Defines the commands that read and change keys.</summary>
+/// <summary>Defines the commands that read and change keys, in the order in which the help lists them.</summary>
 internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
 {
     public IEnumerable<Command> All()

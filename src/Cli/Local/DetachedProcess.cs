@@ -61,8 +61,8 @@ internal static class DetachedProcess
     }
 
     /// <summary>
-    /// Keeps child processes from inheriting the standard streams. On Windows a child inherits the standard streams
-    /// even if it has its own, so a script that reads the output of 'kv up --detach' would wait until the nodes stop.
+    /// Keeps child processes from inheriting the standard streams. On Windows a child inherits them even if it has its
+    /// own, so a script that reads the output of 'kv up --detach' would wait until the nodes stop.
     /// </summary>
     private static void KeepStreamsFromChildren()
     {

@@ -216,7 +216,10 @@ internal enum Stopped
 /// <summary>
 /// One node's process, and its status; the status is null if the node does not answer.
 /// </summary>
-/// <param name="Pid">The process id; null if the node is not running or its process is unknown.</param>
+/// <param name="Pid">
+/// The process id; null if the node is not running or its process is unknown. For a node outside the local cluster,
+/// both this and the data folder are null.
+/// </param>
 internal sealed record NodeReport(
     string Node, string Url, int? Pid, string? Data, ClusterStatus? Status,
     [property: JsonIgnore] Silence? Silence = null)

@@ -43,7 +43,7 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
                 continue;
             var (held, waiters) = locks.GetValueOrDefault(keys.Name);
             if (entry.Key == keys.Holder) locks[keys.Name] = (entry, waiters);
-            else if (keys.IsPlace(entry.Key)) locks[keys.Name] = (held, waiters + 1);
+            else if (keys.IsWaiterKey(entry.Key)) locks[keys.Name] = (held, waiters + 1);
         }
         List<string[]> rows = [["NAME", "TOKEN", "TTL", "WAITERS", "HOLDER"]];
         foreach (var (name, (held, waiters)) in locks)

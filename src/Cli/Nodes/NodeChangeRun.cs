@@ -215,7 +215,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     }
 
     /// <summary>
-    /// Waits until the voters have caught up. After that it is safe to stop the removed nodes, and any one voter.
+    /// Waits a limited time for the voters to catch up. Once they have, it is safe to stop the removed nodes, and any
+    /// one voter.
     /// </summary>
     private async Task CatchUpAsync(NodeChange change, ClusterStatus end, CancellationToken cancellation)
     {

@@ -3,9 +3,9 @@ using System.Text;
 namespace OrleansKv.Cli.Shell;
 
 /// <summary>
-/// Wraps text output to a terminal, and escapes DEL and the C1 controls, such as U+009B, which a terminal takes for ESC
-/// [. JSON allows them only inside strings, so its meaning is unchanged. Controls below U+0020 pass through, because kv
-/// draws with them; in data they are escaped by JSON itself or by <see cref="Print.Visible(string)"/>.
+/// Wraps text output to a terminal, and escapes DEL and the C1 controls, such as U+009B, which a terminal takes for
+/// ESC [. JSON allows them only inside strings, so its meaning is unchanged. Controls below U+0020 pass through,
+/// because kv draws with them; in data they are escaped by JSON itself or by <see cref="Print.Visible(string)"/>.
 /// </summary>
 internal sealed class ScreenWriter(TextWriter screen) : TextWriter
 {

@@ -6,7 +6,7 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Client;
 
-/// <summary>Reads text and JSON in whatever encoding and dialect editors and shells save files.</summary>
+/// <summary>Reads text and JSON in the encodings and dialects that editors and shells commonly use.</summary>
 internal static class SavedText
 {
     /// <summary>JSON as in appsettings.json: with comments and trailing commas.</summary>

@@ -58,7 +58,7 @@ internal sealed class LockKeys
     /// Whether a key is a waiter's key of this lock. The prefix alone does not tell, because another lock may be named
     /// "NAME/waiter-...".
     /// </summary>
-    public bool IsPlace(string key) =>
+    public bool IsWaiterKey(string key) =>
         key.Length == Queue.Length + TicketDigits && key.StartsWith(Queue, StringComparison.Ordinal)
         && !key.AsSpan(Queue.Length).ContainsAnyExceptInRange('0', '9');
 }

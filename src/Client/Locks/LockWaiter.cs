@@ -217,7 +217,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
             var before = new KeyRange { Prefix = keys.Queue, To = _place, Descending = true };
             var last = await client.ListRangeAsync(before, values: false, limit: 1, stop).FirstOrDefaultAsync(stop)
                 .ConfigureAwait(false);
-            if (last is null || keys.IsPlace(last.Key)) return last?.Key ?? keys.Holder;
+            if (last is null || keys.IsWaiterKey(last.Key)) return last?.Key ?? keys.Holder;
         }
         catch (NotSupportedException)
         {
@@ -226,7 +226,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         var ahead = keys.Holder;
         await foreach (var entry in client.ListAsync(keys.Queue, values: false, stop).ConfigureAwait(false))
         {
-            if (!keys.IsPlace(entry.Key)) continue;
+            if (!keys.IsWaiterKey(entry.Key)) continue;
             if (_place is not null && string.CompareOrdinal(entry.Key, _place) >= 0) break;
             ahead = entry.Key;
         }

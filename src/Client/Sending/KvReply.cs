@@ -11,7 +11,7 @@ internal sealed record KvReply(
     /// <summary>Whether it has a header that only nodes send.</summary>
     public bool IsMarked { get; init; }
 
-    /// <inheritdoc cref="KvRequest.Received"/>
+    /// <summary>When the node received the request, which retries send back; null if it did not say.</summary>
     public string? Received { get; init; }
 
     /// <summary>Whether the node closes the connection after this response, as it does while shutting down.</summary>

@@ -32,7 +32,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// <summary>The longest pause between two probes of an address that this client cannot reach.</summary>
     private static readonly TimeSpan MaxProbePause = TimeSpan.FromMinutes(1);
 
-    private static readonly KvRequest Question = new(HttpMethod.Get, "/_/cluster");
+    private static readonly KvRequest StatusRequest = new(HttpMethod.Get, "/_/cluster");
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Node> _nodes = [];
@@ -189,7 +189,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         try
         {
             if (_isDisposed) return null;
-            var attempt = await attempts.TryAsync(server, Question, MaxWait, CancellationToken.None)
+            var attempt = await attempts.TryAsync(server, StatusRequest, MaxWait, CancellationToken.None)
                 .ConfigureAwait(false);
             return attempt is Attempt<KvReply>.Answered({ Succeeded: true } reply, _)
                 && JsonSerializer.Deserialize(reply.Body.Span, StatusJson.Default.ClusterStatus) is var status

@@ -33,7 +33,9 @@ public sealed class RefusedCommands(ILoggerFactory logs)
         }
     }
 
-    /// <inheritdoc cref="Counts"/>
+    /// <summary>
+    /// The number of commands that ran in several steps instead of atomically, by name, since the start of the process.
+    /// </summary>
     public IReadOnlyDictionary<string, long> Splits => _splits.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     public void Measure(Meter meter)
