@@ -43,7 +43,7 @@ public interface IAcceptorStore : IRows, IDisposable
 
     /// <summary>
     /// The highest change number of an erased tombstone. A reader of <see cref="Changes"/> that is below it may have
-    /// missed a deletion. Durable.
+    /// missed a deletion. Durable, except that it already includes the commit in progress.
     /// </summary>
     long ErasedUpTo { get; }
 

@@ -58,6 +58,21 @@ public sealed class SweepTests : IDisposable
     }
 
     [Fact]
+    public void An_erasure_is_noted_as_soon_as_its_tombstone_is_missing_from_the_changes()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        var key = Applications.Stored("shop", Key.From("k"));
+        var deleted = Samples.Accepted(1, (string?)null);
+        store.Put(key, deleted with { Entry = deleted.Entry! with { Epoch = ClearEpochs.OfSystemKeys } });
+        var change = store.LastChange;
+        var beforePublishing = (Changes: -1, ErasedUpTo: -1L);
+        store.Synced = _ => beforePublishing = (store.Changes(0, 10).Count, store.ErasedUpTo);
+        store.Put(key, null);
+        Assert.Equal(0, beforePublishing.Changes);
+        Assert.Equal(change, beforePublishing.ErasedUpTo);
+    }
+
+    [Fact]
     public void A_nearly_full_disk_is_not_swept_if_much_would_be_written_again()
     {
         using var store = new MemoryStore(Samples.A, Guid.NewGuid()) { Sweeps = true, Room = DiskRoom.Full };

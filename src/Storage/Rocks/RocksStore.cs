@@ -38,6 +38,9 @@ public sealed class RocksStore : IAcceptorStore
     private volatile bool _isDisposed;
     private long _leftAtScrub;
 
+    /// <summary>The <see cref="ErasedUpTo"/> of the last commit that was begun.</summary>
+    private long _erasingUpTo;
+
     internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
     {
         _folder = folder;
@@ -69,7 +72,7 @@ public sealed class RocksStore : IAcceptorStore
 
     public long LastChange => _committed.LastChange;
 
-    public long ErasedUpTo => _committed.ErasedUpTo;
+    public long ErasedUpTo => Math.Max(_committed.ErasedUpTo, Volatile.Read(ref _erasingUpTo));
 
     public string? Loss => _committed.Loss ?? _damage.First;
 
@@ -198,6 +201,9 @@ public sealed class RocksStore : IAcceptorStore
             _standIns.Clear();
             _absent = KeySpan.None;
             Begin(prepared);
+            // Before the write: a reader of changes misses an erased tombstone even before the commit is published,
+            // and must be able to tell (R153).
+            Volatile.Write(ref _erasingUpTo, prepared.State.ErasedUpTo);
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
