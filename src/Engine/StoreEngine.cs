@@ -156,13 +156,11 @@ public sealed class StoreEngine(
         var needsSlot = query.Limit > 1;
         if (needsSlot && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
         // Without a reservation, the caller counts toward the listing limit only while this page is read.
-        var ownsSlot = caller.Reservation is null && (needsSlot || caller.Rules.WaitsForRoom);
+        // The grains and the embedded client are not counted: all their callers have one identity, so a greedy one
+        // would fill the queue for the others, including the providers on which a silo depends.
+        var ownsSlot = caller.Reservation is null && caller.Rules.WaitsForRoom;
         if (ownsSlot && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
-        {
-            if (caller.Rules.WaitsForRoom) return Overloaded;
-            // The grains and the embedded client throw a refusal as the caller's mistake, but a failed page is retried.
-            return new ListResult([], null, Overloaded.Message);
-        }
+            return Overloaded;
         try
         {
             var page = await PageAsync(query);

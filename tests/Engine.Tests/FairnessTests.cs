@@ -46,6 +46,17 @@ public sealed class FairnessTests : IDisposable
     }
 
     [Fact]
+    public async Task A_full_queue_neither_delays_nor_refuses_the_listing_of_a_grain_or_an_embedded_client()
+    {
+        using var engine = TestEngine.Over(new MemoryStore(_time), _time, new());
+        var caller = new Caller(Grant.Everything("the application"), DoorRules.Default);
+        for (var i = 0; i < EngineLimits.ParallelLists + EngineLimits.WaitingLists; i++)
+            _ = engine.Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, 1000), default);
+        var page = await engine.ListAsync(caller, new("", null, 1000), default).AsTask().Soon();
+        Assert.Null(page.OrThrow().Error);
+    }
+
+    [Fact]
     public async Task Listings_that_time_out_are_canceled_or_are_abandoned_leave_nothing_behind()
     {
         var all = ListMany(EngineLimits.ParallelLists + 1);
@@ -70,6 +81,26 @@ public sealed class FairnessTests : IDisposable
         Assert.NotNull(_admission.TryEnter(bytes, Modest));
         Assert.Null(_admission.TryEnter(bytes, Greedy));
         Assert.InRange(Fill(bytes, i => Modest with { Holder = $"{i}" }), 1, taken / 2);
+    }
+
+    [Fact]
+    public void A_change_of_twice_the_lowest_limit_leaves_room_for_a_large_change_of_another_client()
+    {
+        var limit = new WorkLimit(_time);
+        for (var step = 0; step < 10; step++)
+        {
+            var started = _time.GetTimestamp();
+            _time.Advance(4 * WorkLimit.Target);
+            limit.Measured(started, MiB);
+        }
+        Assert.Equal(WorkLimit.MinBytes, limit.Limit);
+        Assert.NotNull(limit.TryEnter(MiB, hasArrived: true, Greedy));
+        for (var round = 0; round < 3; round++)
+        {
+            Assert.Null(limit.TryEnter(MiB, hasArrived: true, Greedy));
+            using var other = limit.TryEnter(200 * 1024, hasArrived: true, Modest);
+            Assert.NotNull(other);
+        }
     }
 
     [Fact]

@@ -36,10 +36,10 @@ public sealed class WorkLimit(TimeProvider clock)
     internal const long InitialBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// The multiple of the limit that the changes of one size class may reach, when clients below their fair share are
-    /// admitted beyond the limit.
+    /// The fraction of the limit that each size class may admit beyond the limit, for clients below their fair share.
+    /// Other changes do not count toward it: one large change can exceed a low limit by more than that.
     /// </summary>
-    private const double Overdraft = 1.5;
+    private const double Overdraft = 0.5;
 
     private const double Growth = 1.25;
     private const double Reduction = 0.5;
@@ -60,7 +60,7 @@ public sealed class WorkLimit(TimeProvider clock)
     /// <summary>The reservations of requests whose bodies have not arrived completely, oldest first.</summary>
     private readonly Queue<Place> _arriving = new();
     private readonly Holdings<Flow> _flows = new();
-    private readonly Holdings<RequestSize> _sizes = new();
+    private readonly Holdings<RequestSize> _overdrafts = new();
     private double _limit = InitialBytes;
     private long _admitted;
     private long _steppedAt = clock.GetTimestamp();
@@ -121,12 +121,13 @@ public sealed class WorkLimit(TimeProvider clock)
 
     private bool TryTake(Place place)
     {
-        if (_admitted >= _limit)
+        place.IsOverdraft = _admitted >= _limit;
+        if (place.IsOverdraft)
         {
             _wasReached = true;
             if (!IsOwedRoom(place.Flow)) return false;
         }
-        Count(place.Flow, place.Bytes);
+        Count(place, place.Bytes);
         place.IsTaken = true;
         return true;
     }
@@ -136,18 +137,18 @@ public sealed class WorkLimit(TimeProvider clock)
     /// refused until the total is below the limit again.
     /// </summary>
     private bool IsOwedRoom(Flow flow) =>
-        _flows.Of(flow) < _limit / _flows.Holders && _sizes.Of(flow.Size) < Overdraft * _limit;
+        _flows.Of(flow) < _limit / _flows.Holders && _overdrafts.Of(flow.Size) < Overdraft * _limit;
 
-    private void Count(Flow flow, long bytes)
+    private void Count(Place place, long bytes)
     {
         _admitted += bytes;
-        _flows.Add(flow, bytes);
-        _sizes.Add(flow.Size, bytes);
+        _flows.Add(place.Flow, bytes);
+        if (place.IsOverdraft) _overdrafts.Add(place.Flow.Size, bytes);
     }
 
     private void GiveUp(Place place)
     {
-        if (place.IsTaken) Count(place.Flow, -place.Bytes);
+        if (place.IsTaken) Count(place, -place.Bytes);
         place.IsTaken = false;
     }
 
@@ -175,6 +176,9 @@ public sealed class WorkLimit(TimeProvider clock)
         internal long Since => since;
 
         internal bool IsTaken { get; set; }
+
+        /// <summary>Whether the limit was already reached when this reservation was admitted.</summary>
+        internal bool IsOverdraft { get; set; }
 
         internal bool HasArrived { get; private set; }
 
