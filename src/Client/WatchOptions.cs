@@ -33,6 +33,10 @@ public sealed record WatchOptions
     /// </summary>
     public bool ReportConnection { get; init; }
 
-    internal WatchQuery ToQuery(string prefix) =>
-        new(prefix, ResumeAfter, Snapshot) { History = History, SkipRenewals = SkipRenewals };
+    internal WatchQuery ToQuery(string prefix) => new(prefix, ResumeAfter, Snapshot)
+    {
+        History = History,
+        SkipRenewals = SkipRenewals,
+        SkipsWithoutValues = SkipRenewals && !Values,
+    };
 }

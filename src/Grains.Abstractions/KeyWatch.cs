@@ -46,8 +46,12 @@ public sealed class KeyWatch
 
     /// <summary>Converts the request for the node.</summary>
     /// <param name="heartbeat">Milliseconds of silence after which a new token is sent.</param>
-    public WatchQuery ToQuery(int heartbeat) =>
-        new(Prefix, Token, Snapshot, heartbeat) { History = History, SkipRenewals = SkipRenewals };
+    public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat)
+    {
+        History = History,
+        SkipRenewals = SkipRenewals,
+        SkipsWithoutValues = SkipRenewals && !WithValues,
+    };
 
     internal static TimeSpan Bounded(TimeSpan wait) =>
         TimeSpan.FromTicks(Math.Clamp(wait.Ticks, ShortestWait.Ticks, LongestWait.Ticks));

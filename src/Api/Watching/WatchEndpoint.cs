@@ -136,6 +136,7 @@ internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
         {
             History = history.Value,
             SkipRenewals = skipRenewals.Value,
+            SkipsWithoutValues = skipRenewals.Value && !values.Value,
         };
         return new WatchRequest(watch, values.Value);
     }

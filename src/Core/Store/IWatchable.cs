@@ -27,6 +27,12 @@ public sealed record WatchQuery(
     /// </summary>
     public bool SkipRenewals { get; init; }
 
+    /// <summary>
+    /// Whether renewals are skipped for a client that is sent no values. Such a client reads the key itself, so it may
+    /// hold a value that the watch never saw.
+    /// </summary>
+    internal bool SkipsWithoutValues { get; init; }
+
     /// <summary>Whether the caller ignores all puts, so that they need not wake the watch. Some still arrive.</summary>
     internal bool IgnoresPuts { get; init; }
 

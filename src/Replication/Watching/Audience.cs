@@ -57,7 +57,7 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
         _unscreened.Enqueue(changed);
         if (interest.Skipped == SkippedPuts.None || _unscreened.Count > MaxUnscreened)
         {
-            Publish(_unscreened.Peek(), value: null);
+            Publish(_unscreened.Peek(), put: null);
             return false;
         }
         var wasIdle = !_isScreening;
@@ -73,19 +73,19 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
     }
 
     /// <summary>Releases the oldest queued change, and wakes the watchers that must deliver it.</summary>
-    /// <param name="value">The key's value, proven by a read after the change; null: none, or not known.</param>
-    public void Publish(Changed changed, ValuePrint? value)
+    /// <param name="put">The key's value, proven by a read after the change; null: none, or not known.</param>
+    public void Publish(Changed changed, ScreenedPut? put)
     {
         // The change may have been published without a value while its key was being read.
         if (changed.Change <= LastChange) return;
         LastChange = _unscreened.Dequeue().Change;
-        if (value is not { } proven)
+        if (put is not { } proven)
         {
             WakeAll(changed.Change - 1);
             return;
         }
-        if (values is null || values.IsHeldByAll(changed.Key, proven)) return;
-        var lacking = _sleepers.Where(sleeper => !values.IsHeldBy(sleeper.Subscription.Seat, changed.Key, proven));
+        if (values?.Screen(changed.Key, proven) is not { } mustDeliver) return;
+        var lacking = _sleepers.Where(sleeper => mustDeliver[sleeper.Subscription.Seat]);
         foreach (var sleeper in lacking.ToList()) Wake(sleeper, changed.Change - 1);
     }
 

@@ -20,7 +20,13 @@ internal sealed class AudienceIndex(WatcherTurns turns)
         var audience = audiences.Find(other => other.Interest == interest);
         if (audience is null)
         {
-            audience = new(interest, feedEnd, turns, interest.Skipped == SkippedPuts.Renewals ? new(_budget) : null);
+            var values = interest.Skipped switch
+            {
+                SkippedPuts.Renewals => new DeliveredValues(_budget, allowsGaps: true),
+                SkippedPuts.ConsecutiveRenewals => new DeliveredValues(_budget, allowsGaps: false),
+                _ => null,
+            };
+            audience = new(interest, feedEnd, turns, values);
             audiences.Add(audience);
             _lengths[interest.Prefix.Length] = _lengths.GetValueOrDefault(interest.Prefix.Length) + 1;
         }

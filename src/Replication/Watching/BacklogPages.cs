@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Threading.Channels;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
@@ -8,7 +9,7 @@ namespace OrleansKv.Replication.Watching;
 /// Reads older changes from the disk, once for all watchers that are behind (rule R154). The least recently used page
 /// is evicted first. A page never goes stale: a key that changes again gets a number beyond it.
 /// </summary>
-internal sealed class BacklogPages(IAcceptorStore store)
+internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
 {
     private const int Page = 1000;
 
@@ -75,11 +76,36 @@ internal sealed class BacklogPages(IAcceptorStore store)
         await _diskTurn.Writer.WriteAsync(true, cancellation);
         try
         {
-            return Find(position) ?? Keep(Read(position));
+            return Find(position) ?? await ScanAsync(position, cancellation);
         }
         finally
         {
             _diskTurn.Reader.TryRead(out _);
+        }
+    }
+
+    /// <summary>Reads and caches a page on a thread that may wait for the disk (rule R158).</summary>
+    /// <exception cref="OperationCanceledException">
+    /// The watch has ended, or must end because the disk is too slow. Its client can resume at another node.
+    /// </exception>
+    private async Task<CachedPage> ScanAsync(long position, CancellationToken cancellation)
+    {
+        var result = new TaskCompletionSource<CachedPage?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var canceled = cancellation.Register(() => result.TrySetCanceled(cancellation));
+        scans.Run<CachedPage?>(ReadAndKeep, refusal: null, page => result.TrySetResult(page));
+        return await result.Task ?? throw new OperationCanceledException("The disk is too slow to serve the watch.");
+
+        void ReadAndKeep(Action<CachedPage?> answer)
+        {
+            try
+            {
+                answer(Find(position) ?? Keep(Read(position)));
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // A scan must not throw. The watch rethrows the error, and stops the replica if its store has failed.
+                result.TrySetException(e);
+            }
         }
     }
 

@@ -25,6 +25,12 @@ internal sealed class ChangeFeed(
     private const int Capacity = 16_384;
 
     /// <summary>
+    /// The most changes that a watcher searches for its prefix while it holds the feed's lock. A watcher that is
+    /// further behind uses the <see cref="Backlog"/>, whose pages are sorted by key.
+    /// </summary>
+    private const int MaxSearched = 1000;
+
+    /// <summary>
     /// The length of the feed's rate-limiting window, in milliseconds. The feed reads each commit immediately until it
     /// has done <see cref="WindowWork"/> in a window, and then pauses for one. So a quiet node adds no delay, and a
     /// busy one reads a hot key only so often.
@@ -59,7 +65,7 @@ internal sealed class ChangeFeed(
 
     private IAcceptorStore Store => replica.Store;
 
-    public BacklogPages Backlog { get; } = new(replica.Store);
+    public BacklogPages Backlog { get; } = new(replica.Store, replica.Scans);
 
     public int Watchers => Volatile.Read(ref _readers);
 
@@ -220,6 +226,7 @@ internal sealed class ChangeFeed(
             var end = Math.Max(position, audience.EndWithin(_end));
             if (position >= audience.LastChange) return new([], Start: end, end, IsRecent: true);
             if (position < _recent.From) return null;
+            if (audience.Interest.Prefix.Length > 0 && audience.LastChange - position > MaxSearched) return null;
             var changes = _recent.Between(position, audience.LastChange, audience.Interest, WatcherPage);
             return new(changes, position, end, IsRecent: true);
         }
@@ -297,18 +304,20 @@ internal sealed class ChangeFeed(
             Changed[] changes;
             lock (_gate) changes = audience.NextToScreen(FeedFollower.MaxReadAhead);
             if (changes.Length == 0) return;
-            var values = await Task.WhenAll(changes.Select(TryReadValueAsync));
+            var puts = await Task.WhenAll(changes.Select(change => TryReadPutAsync(change, audience)));
             lock (_gate)
-                foreach (var (changed, value) in changes.Zip(values))
-                    audience.Publish(changed, value);
+                foreach (var (changed, put) in changes.Zip(puts))
+                    audience.Publish(changed, put);
         }
     }
 
-    private async Task<ValuePrint?> TryReadValueAsync(Changed changed)
+    private async Task<ScreenedPut?> TryReadPutAsync(Changed changed, Audience audience)
     {
         try
         {
-            return ValuePrint.Of(await reads.ReadAsync(changed.Key, changed.Change, -1, CancellationToken.None));
+            var entry = await reads.ReadAsync(changed.Key, changed.Change, -1, CancellationToken.None);
+            if (entry is not { IsTombstone: false, Value: not null }) return null;
+            return new ScreenedPut(entry.Revision, audience.Values is null ? null : ValuePrint.Of(entry));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

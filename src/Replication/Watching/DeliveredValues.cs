@@ -9,7 +9,8 @@ namespace OrleansKv.Replication.Watching;
 /// Remembers which watches of an audience hold a key's value, that is, delivered it in their last event for the key
 /// (rule R156). A key has one digest, and one bit for each watch. Forgetting is always safe: it costs one more event.
 /// </summary>
-internal sealed class DeliveredValues(DeliveredValues.Budget budget)
+/// <param name="allowsGaps">Whether a value stays held across revisions that were never examined.</param>
+internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allowsGaps)
 {
     /// <summary>
     /// The most keys tracked for one group of watches, so that a huge prefix leaves memory for the others.
@@ -51,14 +52,16 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
             }
     }
 
-    public bool IsHeldBy(int seat, Key key, ValuePrint value)
+    /// <summary>Notes a chosen put that the feed has read, and finds the watches for which it is no renewal.</summary>
+    /// <returns>A bit for each watch, which is set if the watch must deliver the put; null if none must.</returns>
+    public BitArray? Screen(Key key, ScreenedPut put)
     {
-        lock (_gate) return HoldersOf(key, value)?.Has(seat) == true;
-    }
-
-    public bool IsHeldByAll(Key key, ValuePrint value)
-    {
-        lock (_gate) return HoldersOf(key, value)?.Count == _seats - _freeSeats.Count;
+        lock (_gate)
+        {
+            if (Examine(key, put.Value, put.Revision) is not { } holders) return new BitArray(_seats, true);
+            if (holders.Count == _seats - _freeSeats.Count) return null;
+            return new BitArray(holders.Seats) { Length = _seats }.Not();
+        }
     }
 
     /// <summary>Notes a chosen entry that a watch is about to deliver.</summary>
@@ -68,15 +71,14 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
         var print = PrintOf(key, entry);
         lock (_gate)
         {
-            var holders = HoldersOf(key, print);
+            var holders = Examine(key, print, entry.Revision);
             if (holders is null)
             {
                 // Whoever holds the previous value must be sent the next one, even if that is the same again.
                 Drop(key);
                 if (print is not { } value || _keys.Count >= MaxKeys) return true;
-                _keys[key] = holders = new(value);
+                _keys[key] = holders = new(value) { FirstRevision = entry.Revision, Revision = entry.Revision };
             }
-            holders.Revision = entry.Revision;
             if (holders.Has(seat)) return false;
             Seat(seat, key, holders);
             return true;
@@ -90,6 +92,18 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
             if (_keys.TryGetValue(key, out var known) && known.IsOf(entry))
                 return known.Value;
         return ValuePrint.Of(entry);
+    }
+
+    /// <summary>Notes that a revision has a value.</summary>
+    /// <returns>The watches for which the revision is a renewal; null if there are none.</returns>
+    private Holders? Examine(Key key, ValuePrint? value, long revision)
+    {
+        if (HoldersOf(key, value) is not { } holders) return null;
+        // A revision in a gap may have had another value, and a client that is sent no values may have read that one.
+        var leavesGap = revision < holders.FirstRevision || revision > holders.Revision + 1;
+        if (leavesGap && !allowsGaps) return null;
+        holders.Revision = Math.Max(holders.Revision, revision);
+        return holders;
     }
 
     private Holders? HoldersOf(Key key, ValuePrint? value) =>
@@ -129,7 +143,10 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
 
         public int Count { get; set; }
 
-        /// <summary>A revision that has this value.</summary>
+        /// <summary>The revision at which this value was first seen.</summary>
+        public long FirstRevision { get; init; }
+
+        /// <summary>The highest revision that was seen to have this value.</summary>
         public long Revision { get; set; }
 
         public int Bytes { get; set; }
@@ -139,6 +156,10 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget)
         public bool IsOf(Entry entry) => !entry.IsTombstone && entry.Revision == Revision && entry.Epoch == value.Epoch;
     }
 }
+
+/// <summary>A chosen put that the feed has read for an audience.</summary>
+/// <param name="Value">Null for an audience that skips all puts, and so compares no values.</param>
+internal readonly record struct ScreenedPut(long Revision, ValuePrint? Value);
 
 /// <summary>Identifies a value without keeping its bytes.</summary>
 /// <param name="Epoch">The clear epoch: a value that is written again after a clear is no renewal.</param>

@@ -8,6 +8,7 @@ internal sealed record Interest(string Prefix, SkippedPuts Skipped)
     public static Interest Of(WatchQuery query) => new(query.Prefix, query switch
     {
         { IgnoresPuts: true } => SkippedPuts.All,
+        { SkipRenewals: true, SkipsWithoutValues: true } => SkippedPuts.ConsecutiveRenewals,
         { SkipRenewals: true } => SkippedPuts.Renewals,
         _ => SkippedPuts.None,
     });
@@ -26,5 +27,8 @@ internal enum SkippedPuts
 
     /// <summary>Puts of the value that the watch delivered last for the key.</summary>
     Renewals,
+
+    /// <summary>Renewals, but only if every revision since the delivered one was seen to have the same value.</summary>
+    ConsecutiveRenewals,
     All,
 }

@@ -68,6 +68,7 @@ internal static class Knobs
 
         // Watches
         Size(typeof(ChangeFeed), "Capacity", 2, 8),
+        Size(typeof(ChangeFeed), "MaxSearched", 1, 3),
         Size(typeof(ChangeFeed), "Page", 1, 3),
         Size(typeof(ChangeFeed), "WatcherPage", 1, 3),
         Size(typeof(BacklogPages), "Page", 1, 3),

@@ -23,6 +23,8 @@ internal static class FleetMutants
             new(typeof(DeliveredValues), "TryAdd", "if (holders.Has(seat))", "if (holders.Count > 0)")),
         Wrong("a renewal is judged without its value", "APutThatARenewalFollowsIsDelivered",
             new(typeof(DeliveredValues), "HoldersOf", "holders.Value == value", "value is not null")),
+        Wrong("a watch without values skips across a gap", "AWatchWithoutValuesSkipsOnlyConsecutiveRenewals",
+            new(typeof(DeliveredValues), "Examine", "revision > holders.Revision + 1", "revision < 0")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

@@ -20,6 +20,7 @@ internal static class FleetScenarios
         WatchersThatResumeShareThePages, OtherWorkWaitsForOneBatchOfWatchers, ARenewalWakesNoWatcher,
         ANewWatcherGetsTheFirstRenewal, APutThatARenewalFollowsIsDelivered, AValueThatReturnsIsNoRenewal,
         APutWakesNoWatcherOfRemovals, AFullNodeServesACrowd, ListingsShareAReadThatBeginsAfterThem,
+        AWatchWithoutValuesSkipsOnlyConsecutiveRenewals,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -203,6 +204,23 @@ internal static class FleetScenarios
         s.Clear();
         s.Put(s.X, 1);
         watcher.Sees("Ready 1 2 1 Delete 1 Clear 1");
+    }
+
+    private static void AWatchWithoutValuesSkipsOnlyConsecutiveRenewals(TransactionScript s)
+    {
+        var watcher = s.Watch(WithoutRenewals with { SkipsWithoutValues = true });
+        s.Put(s.X, 1);
+        watcher.Sees("Ready 1");
+        s.Pass(50);
+        s.Renew(mostWakes: 25);
+        watcher.Sees("Ready 1");
+        // The watch is busy while the value is 2, which its client may read meanwhile.
+        watcher.Slowness = 2000;
+        s.Put(s.Y, 7);
+        watcher.Sees("Ready 1 7");
+        s.Put(s.X, 2);
+        s.Put(s.X, 1);
+        watcher.Sees("Ready 1 7 1");
     }
 
     private static void APutWakesNoWatcherOfRemovals(TransactionScript s)

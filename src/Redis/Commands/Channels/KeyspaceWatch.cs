@@ -55,6 +55,7 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
         var query = new WatchQuery(prefix)
         {
             SkipRenewals = subscription.Session.SkipsRenewals,
+            SkipsWithoutValues = subscription.Session.SkipsRenewals,
             IgnoresPuts = !ReportsPuts,
         };
         var opening = CommandException.Checked(await engine.WatchAsync(caller, query, default));
