@@ -121,7 +121,7 @@ internal abstract class KeyValueMembershipTable(string cluster) : IMembershipTab
 
     private async Task<(MembershipContent Table, string ETag)> ReadAsync(CancellationToken cancellation) =>
         await GetAsync(Table, cancellation) is { } found
-            ? (JsonRows.Decode<MembershipContent>(found.Value), $"{found.Revision}")
+            ? (JsonRows.Decode<MembershipContent>(found.Value).Readable(), $"{found.Revision}")
             : (MembershipContent.Empty, NeverWritten);
 
     private async Task<List<Tuple<MembershipEntry, string>>> ShowAsync(

@@ -16,6 +16,19 @@ internal sealed record MembershipContent(int Version, IReadOnlyList<SiloRow> Sil
         return Silos.FirstOrDefault(row => row.Address == address);
     }
 
+    /// <summary>
+    /// Leaves out the rows and votes of silos whose clocks were past 2089. Their generations are negative, and Orleans
+    /// cannot parse such an address, so no silo could ever read the table again.
+    /// </summary>
+    public MembershipContent Readable()
+    {
+        var rows = Silos.Where(row => IsValid(row.Address))
+            .Select(row => row with { Suspects = [.. row.Suspects.Where(vote => IsValid(vote.By))] });
+        return this with { Silos = [.. rows] };
+
+        static bool IsValid(string address) => !address.Contains("@-", StringComparison.Ordinal);
+    }
+
     /// <summary>Inserts or replaces a row.</summary>
     public MembershipContent With(SiloRow row, int version) =>
         new(version, [.. Silos.Where(other => other.Address != row.Address), row]);

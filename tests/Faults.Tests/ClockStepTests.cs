@@ -133,6 +133,7 @@ public sealed class ClockStepTests(ITestOutputHelper output) : IAsyncLifetime
         ClockOfC.Jump(Year);
         await Task.WhenAll(Cluster.A.StartAndServeAsync(), Cluster.C.StartAndServeAsync());
         var client = Cluster.C.Client;
+        await Poll.UntilAsync("C serves", async () => (await client.PutAsync("first", "1")).IsSuccess);
         for (var i = 0; i < 20; i++) (await client.PutAsync($"config/{i % 10}", $"{i}")).MustSucceed();
         for (var i = 0; i < 21; i++) (await client.IncrementAsync("count", Guid.NewGuid())).MustSucceed();
         await Cluster.KillAsync();

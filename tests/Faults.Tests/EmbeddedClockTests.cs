@@ -27,10 +27,8 @@ public sealed class EmbeddedClockTests : IAsyncLifetime
         await StepAsync(TimeSpan.FromHours(-1), "back");
         await DepositAsync();
         await Bank.KillAsync(2);
-        // With Orleans' defaults, the eviction takes longer than one wait allows.
-        await Poll.UntilAsync(
-            "silo 0 misses two probes", () => Bank[0].Output.Any(line => line.Contains("failed probes is 2")),
-            state: () => Bank.Logs);
+        // With Orleans' defaults, an eviction takes over a minute.
+        foreach (var account in Accounts) await Bank.ViewAsync(0, account, TimeSpan.FromMinutes(5));
         await DepositAsync();
         await Bank.StartAsync(2);
         await DepositAsync();
@@ -46,13 +44,23 @@ public sealed class EmbeddedClockTests : IAsyncLifetime
     }
 
     [LongClockFact]
-    public async Task A_silo_joins_in_any_year_and_again_on_the_right_clock()
+    public async Task A_silo_joins_in_the_wrong_year_and_again_on_the_right_clock()
     {
-        foreach (var year in new[] { 2085, 1970, 2099 })
+        foreach (var year in new[] { 2085, 1970 })
         {
             await RestartAsync(() => _clocks[2].JumpToYear(year));
             await RestartAsync(() => _clocks[2].Jump(0));
         }
+    }
+
+    [LongClockFact]
+    public async Task A_silo_that_boots_after_2089_names_its_clock_and_leaves_no_damage()
+    {
+        await Bank.KillAsync(2);
+        _clocks[2].JumpToYear(2099);
+        Assert.NotEqual(0, await Bank.Launch(2).ExitAsync(Poll.Patience));
+        Assert.Contains("The clock of this machine shows 2099", Bank.Logs);
+        await RestartAsync(() => _clocks[2].Jump(0));
     }
 
     private async Task RestartAsync(Action meanwhile)

@@ -66,6 +66,10 @@ internal sealed class SiloLeases(
     public async Task StartAsync(CancellationToken cancellation)
     {
         if (table is not ApplicationMembershipTable) return;
+        if (self.SiloAddress.Generation < 0)
+            throw new OrleansException(
+                $"The clock of this machine shows {Time.GetUtcNow():u}, and Orleans cannot identify a silo that starts "
+                + "after 2089. Set the clock, and start the silo again.");
         await RenewAsync(Lease, cancellation);
         _renewing ??= Task.Run(() => KeepAsync(isDue: false), CancellationToken.None);
         if (options.Value.LivenessEnabled) await RemoveCrashedAsync(cancellation);

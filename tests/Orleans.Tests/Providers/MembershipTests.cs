@@ -218,6 +218,19 @@ public sealed class MembershipTests(StoreCluster cluster) : ProviderTest(cluster
     }
 
     [Fact]
+    public async Task The_table_stays_readable_after_a_silo_from_2099_has_joined_and_voted()
+    {
+        var overflowed = Entry(1);
+        overflowed.SiloAddress = Silo(1, -1_865_053_685);
+        var suspected = Entry(2);
+        suspected.AddSuspector(overflowed.SiloAddress, Start);
+        await WriteAsync(A, suspected);
+        await WriteAsync(A, overflowed);
+        var (row, _) = Assert.Single((await A.ReadAllAsync(default)).Members);
+        Assert.Equal(suspected.SiloAddress, row.SiloAddress);
+    }
+
+    [Fact]
     public async Task Cleanup_removes_the_heartbeats_of_removed_rows_but_not_that_of_a_successor()
     {
         var successor = Entry(1);

@@ -29,13 +29,16 @@ public sealed class BankCluster : IAsyncDisposable
     /// <summary>A client of the store's own HTTP API at a silo.</summary>
     public NodeClient NewStoreClient(int silo) => new($"127.0.0.1:{_ports + 9 + silo}", Surroundings.Loopback);
 
+    /// <summary>Starts the process of a silo, and does not wait for it.</summary>
+    public NodeProcess Launch(int silo)
+    {
+        _silos[silo]?.Dispose();
+        return _silos[silo] = Run(Environments[silo], ["--silo", $"{silo}"]);
+    }
+
     public async Task StartAsync(params int[] silos)
     {
-        foreach (var silo in silos)
-        {
-            _silos[silo]?.Dispose();
-            _silos[silo] = Run(Environments[silo], ["--silo", $"{silo}"]);
-        }
+        foreach (var silo in silos) Launch(silo);
         await ServeAsync(silos);
     }
 
@@ -58,12 +61,12 @@ public sealed class BankCluster : IAsyncDisposable
 
     public Task KillAsync(params int[] silos) => Task.WhenAll(silos.Select(silo => this[silo].KillAsync()));
 
-    public async Task<Statement> ViewAsync(int silo, string account)
+    public async Task<Statement> ViewAsync(int silo, string account, TimeSpan? patience = null)
     {
         Statement? seen = null;
         await Poll.UntilAsync(
             $"{account} answers", async () => (seen = await TryAsync(HttpMethod.Get, silo, account)) is not null,
-            state: () => Logs);
+            patience, state: () => Logs);
         return seen!;
     }
 

@@ -19,7 +19,7 @@ internal static class ClockWait
             var median = cluster.StoreTime.Median;
             // Of two clocks that disagree, the faster would decide. A third is worth a wait, but not a failed change.
             var awaitsThird = median.IsKnown && cluster.Agreement.AwaitsAnotherClock(median)
-                && cluster.Clock.Until(deadline) > cluster.Timing.Operation / 3;
+                && cluster.Clock.Until(deadline) > cluster.Timing.Operation / 2;
             if (!awaitsThird && median is { IsKnown: true, Latest: var now }) return now;
             if (cluster.Clock.Until(deadline) <= ClockPause) return null;
             if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;
