@@ -67,7 +67,9 @@ public sealed class Replica : IDisposable
     /// From then on every request is answered as unreachable.
     /// </param>
     public Replica(IAcceptorStore store, Action<Exception> fatal)
+#pragma warning disable RS0030 // a replica without a node reads on its callers' threads, and times nothing out
         : this(store, fatal, name => new WriterThread(name), commits: null, TimeProvider.System, read => read())
+#pragma warning restore RS0030
     {
     }
 
