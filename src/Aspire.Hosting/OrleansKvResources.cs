@@ -58,7 +58,10 @@ public static class OrleansKvResources
             });
     }
 
-    /// <summary>Gives the silos clustering, reminders, the default grain storage and the default directory.</summary>
+    /// <summary>
+    /// Configures an Orleans service to use the store for clustering, reminders, the default grain storage and the
+    /// default grain directory.
+    /// </summary>
     /// <param name="store">
     /// The result of AddOrleansKv, or of AddConnectionString for a store that runs elsewhere.
     /// </param>

@@ -22,7 +22,10 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     private volatile Learned? _learned;
     private IPEndPoint[] _lastVoters = [];
 
-    /// <summary>Names are resolved and the voters are learned this often, and whenever no gateway is left.</summary>
+    /// <summary>
+    /// How often host names are resolved and the cluster's voters are fetched. Both also happen whenever no gateway is
+    /// left.
+    /// </summary>
     public static TimeSpan RefreshPeriod => NodeDirectory.Period;
 
     /// <summary>

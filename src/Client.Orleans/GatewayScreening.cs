@@ -3,12 +3,12 @@ using System.Net;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Keeps addresses from Orleans that have been silent ever since they were listed: nodes that hang, and addresses of a
-/// name that drop packets. Orleans would make its start, or a call, wait for each of them.
+/// Filters out gateway addresses that have been silent since they were listed, such as hung nodes and addresses that
+/// drop packets. Orleans would otherwise wait for each of them, at startup or during a call.
 /// </summary>
 internal sealed class GatewayScreening(Func<IPEndPoint, Task<ProbeResult>> probe, TimeProvider time)
 {
-    /// <summary>How much later than the first gateway another may answer, and still be in the same list.</summary>
+    /// <summary>How long to wait for the remaining probes after the first gateway has answered.</summary>
     public static readonly TimeSpan MaxLag = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The last probe of each listed address; empty until a gateway has answered.</summary>

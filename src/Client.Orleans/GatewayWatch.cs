@@ -24,10 +24,14 @@ internal sealed class GatewayWatch : IDisposable
     private static readonly TimeProvider Time = TimeProvider.System;
 #pragma warning restore RS0030
 
-    /// <summary>When a call counts as slow, and the shortest pause between two probes of all gateways.</summary>
+    /// <summary>
+    /// How long a call may be overdue before the gateways are probed. Also the shortest pause between rounds of probes.
+    /// </summary>
     private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How much later than the first gateway another one may answer its probe.</summary>
+    /// <summary>
+    /// How long after the first answer to a probe the other gateways may take, before they count as silent.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(700);
 
     /// <summary>
@@ -59,7 +63,9 @@ internal sealed class GatewayWatch : IDisposable
 
     public GatewayWatch() => Detour = new(Route, Time);
 
-    /// <summary>Canceled when a call that begins now may have been lost with a gateway.</summary>
+    /// <summary>
+    /// A token for calls that begin now. It is canceled when a gateway fails, since those calls may be lost.
+    /// </summary>
     public CancellationToken Lost => Volatile.Read(ref _calls).Token;
 
     public StoreRoute Route { get; } = new(Time);

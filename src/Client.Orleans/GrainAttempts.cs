@@ -29,7 +29,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
 
     private SlowNodeDetour.StatusSource StatusSource => field ??= StatusAtAsync;
 
-    /// <summary>Makes one call that needs no list of grains from the cluster, and throws if it fails.</summary>
+    /// <summary>
+    /// Tests the connection with one status call, and throws if it fails. The call needs no grain manifest from the
+    /// cluster.
+    /// </summary>
     public static async Task PingAsync(IGrainFactory grains)
     {
         IsInAttempt.Value = true;
@@ -133,7 +136,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     }
 
     /// <summary>
-    /// Sends a clear without an epoch, for a node that knows no other kind. It must not be sent twice.
+    /// Sends an unconditional clear, for an older node that cannot recognize a repeated clear by its epoch. It must not
+    /// be sent twice.
     /// </summary>
     public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(

@@ -19,12 +19,16 @@ internal sealed class OrleansClientLifetime(IHostedService[] parts) : IHostedLif
     /// </summary>
     private bool _hasPhases;
 
-    /// <summary>Adds the lifetime ahead of all hosted services.</summary>
+    /// <summary>
+    /// Registers this class as the first hosted service, to start and stop the given parts of the Orleans client.
+    /// </summary>
     public static void Add(IServiceCollection services, Func<IServiceProvider, IEnumerable<IHostedService>> parts) =>
         services.Insert(
             0, ServiceDescriptor.Singleton<IHostedService, OrleansClientLifetime>(program => new([.. parts(program)])));
 
-    /// <summary>Takes over the hosted services among those that Orleans has just added to the program.</summary>
+    /// <summary>
+    /// Unregisters the hosted services that Orleans has just added, so that this class starts and stops them instead.
+    /// </summary>
     public static void Adopt(IServiceCollection services, IEnumerable<ServiceDescriptor> added)
     {
         var hosted = added.Where(s => s.ServiceType == typeof(IHostedService) && s.ImplementationFactory is not null)

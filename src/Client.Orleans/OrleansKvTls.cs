@@ -70,7 +70,7 @@ internal sealed class Handshakes(ClusterCertificates certificates)
 
     private string FileProblem => certificates.FileProblem is { } why ? $" The new files are not in use: {why}" : "";
 
-    /// <summary>Whether it is the certificate of a node of this cluster.</summary>
+    /// <summary>Whether the remote certificate belongs to a node of this cluster.</summary>
     public bool Accepts(X509Certificate2 remote, X509Chain? sent)
     {
         var isNode = certificates.OwnerOf(remote, sent)?.Node is not null;

@@ -7,10 +7,13 @@ namespace OrleansKv.Client;
 /// <remarks>Other nodes are found as in <see cref="OwnerRoutes"/>: by asking the store grains of new keys.</remarks>
 internal sealed class SlowNodeDetour(StoreRoute route, TimeProvider time)
 {
-    /// <summary>The number of keys that a search cycles through. Each is an activation at a node.</summary>
+    /// <summary>
+    /// The number of grain keys to cycle through when looking for a route to another node. Each costs an activation at
+    /// a node.
+    /// </summary>
     private const int Keys = 256;
 
-    /// <summary>The first of these keys, far below those of <see cref="OwnerRoutes"/>.</summary>
+    /// <summary>The first grain key to try, far below those that <see cref="OwnerRoutes"/> uses.</summary>
     private const int FirstKey = -2000;
 
     /// <summary>
@@ -33,7 +36,7 @@ internal sealed class SlowNodeDetour(StoreRoute route, TimeProvider time)
     /// <summary>Asks the store grain with this key for its node's status; null if it does not answer.</summary>
     public delegate Task<ClusterStatus?> StatusSource(int key);
 
-    /// <summary>The running check, or the last one.</summary>
+    /// <summary>The running or most recent check of whether the route leads to a slow node.</summary>
     public Task Check { get; private set; } = Task.CompletedTask;
 
     /// <summary>Checks the route in the background if the last status is old. Called for every call.</summary>

@@ -15,7 +15,7 @@ internal sealed class StoreManifest(IServiceProvider services)
 {
     private volatile bool _isKnown;
 
-    /// <summary>Whether a request for the manifest has passed through here.</summary>
+    /// <summary>Whether this class has intercepted a request of Orleans for the manifest.</summary>
     public bool IsKnown => _isKnown;
 
     public static bool IsRequested(IOutgoingGrainCallContext call) =>

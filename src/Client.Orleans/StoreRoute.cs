@@ -33,7 +33,10 @@ internal sealed class StoreRoute(TimeProvider time)
     /// <summary>The nodes that the last status called slow. No route should lead to them.</summary>
     public NodeId[] SlowNodes { get; set; } = [];
 
-    /// <summary>It needs no list of grains from the cluster, which is empty while the last silo stops.</summary>
+    /// <summary>
+    /// Returns the store grain with this key, without using the cluster's grain manifest, which is empty while the last
+    /// silo stops.
+    /// </summary>
     public static IStoreGrain GrainOf(IGrainFactory grains, int key) =>
         grains.GetGrain<IStoreGrain>(GrainId.Create(StoreGrainTypes.Store, GrainIdKeyExtensions.CreateIntegerKey(key)));
 
@@ -59,7 +62,10 @@ internal sealed class StoreRoute(TimeProvider time)
         }
     }
 
-    /// <summary>An attempt with this key has failed. Attempts that fail together move on only once.</summary>
+    /// <summary>
+    /// Switches to another grain key after an attempt with this one has failed. Concurrent failures cause only one
+    /// switch.
+    /// </summary>
     public void Leave(int key)
     {
         lock (_gate)

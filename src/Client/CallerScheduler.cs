@@ -85,7 +85,9 @@ internal sealed class CallerScheduler(TimeSpan patience) : TaskScheduler
         }
     });
 
-    /// <summary>Called by a thread that is about to block on the task.</summary>
+    /// <summary>
+    /// Runs the callbacks on the caller's own thread if that thread is about to block on the call's task.
+    /// </summary>
     /// <returns>False, because <see cref="QueueTask"/> completes the task.</returns>
     protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued)
     {

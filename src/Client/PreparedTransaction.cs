@@ -54,8 +54,8 @@ internal sealed class PreparedTransaction
     public (Key Key, Condition Condition)[] If { get; }
 
     /// <summary>
-    /// The operations of this branch, with copies of their values. A delete has only the condition that its caller
-    /// gave, so by default its key need not exist.
+    /// The operations of one branch (Then or Else), with copies of their values. A delete has only the condition that
+    /// its caller gave, so by default its key need not exist.
     /// </summary>
     public PreparedOperation[] Then { get; }
 

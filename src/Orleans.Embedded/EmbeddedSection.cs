@@ -12,7 +12,7 @@ namespace OrleansKv.Embedded;
 /// <summary>Calls UseOrleansKv with the options in the configuration section "Orleans:Clustering".</summary>
 internal sealed class EmbeddedSection : IProviderBuilder<ISiloBuilder>
 {
-    /// <summary>The value of "ProviderType".</summary>
+    /// <summary>The "ProviderType" that selects the embedded store in Orleans' configuration.</summary>
     public const string Type = EmbeddedClientSection.Type;
 
     private const string Directory = "UseGrainDirectory";

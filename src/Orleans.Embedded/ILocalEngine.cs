@@ -16,6 +16,6 @@ internal interface ILocalEngine
     /// </summary>
     bool IsStranded { get; }
 
-    /// <summary>The node has stopped, or is about to.</summary>
+    /// <summary>Whether the node has stopped, or is about to.</summary>
     bool IsClosed => false;
 }

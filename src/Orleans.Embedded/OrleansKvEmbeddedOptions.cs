@@ -241,7 +241,9 @@ public sealed class OrleansKvEmbeddedOptions
     internal string Describe(NodeSet nodes) => string.Join(
         ", ", nodes.ToArray().Select(node => EntryOf(node) is "" ? $"{node}" : $"{node} ({EntryOf(node)})"));
 
-    /// <summary>The nodes are called A, B, C and so on, in the order of the list.</summary>
+    /// <summary>
+    /// Returns the node id for an index in Nodes: A for the first entry, B for the second, and so on.
+    /// </summary>
     private static NodeId At(int place) => new((byte)(place + 1));
 
     private NodeSet Here(Machine machine) => NodesOf(Entries.Where(entry =>

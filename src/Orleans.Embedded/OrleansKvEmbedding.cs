@@ -77,8 +77,9 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Adds the providers, once. The caller registers the <see cref="EmbeddedNode"/> and, under
-    /// <see cref="ClientName"/>, the service that starts and closes it. A test cluster overrides the silo's own.
+    /// Registers the Orleans providers that use the embedded node, unless that was done before. The caller registers
+    /// the <see cref="EmbeddedNode"/> and, under <see cref="ClientName"/>, the service that starts and closes it. A
+    /// test cluster overrides those two registrations.
     /// </summary>
     internal static ISiloBuilder UseEmbeddedNode(this ISiloBuilder silo, bool useGrainDirectory)
     {

@@ -37,7 +37,10 @@ internal sealed class RequestedVoterChange(
     private long? _noticed;
     private NodeSet _reported;
 
-    /// <summary>Why this silo cannot use its replica; null if no change of the nodes is the reason.</summary>
+    /// <summary>
+    /// Explains why this silo cannot use its replica, if the cause is the addition or removal of a node; otherwise
+    /// null.
+    /// </summary>
     public string? Missing => host.Voters switch
     {
         { Standing: Standing.Removed } =>

@@ -32,7 +32,10 @@ internal sealed class StoreEnd(
 
     private readonly Dictionary<NodeId, long> _refusingSince = [];
 
-    /// <summary>Keeps <see cref="SiloStop.IsStoreGone"/> current until it is canceled.</summary>
+    /// <summary>
+    /// Checks periodically, until canceled, whether the silo should give up on the store, and sets
+    /// <see cref="SiloStop.IsStoreGone"/> accordingly.
+    /// </summary>
     /// <param name="timeout">
     /// The token of the <see cref="StopDeadline"/>. Orleans ignores it while it waits for the store, whose disk may
     /// hang.

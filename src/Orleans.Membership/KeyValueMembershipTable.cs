@@ -5,8 +5,8 @@ using Orleans.Runtime;
 namespace OrleansKv.Providers.Membership;
 
 /// <summary>
-/// Orleans' membership table in keys: one with the version and all rows, written by compare-and-set on its revision,
-/// and below it one for the heartbeat of each silo address.
+/// Stores Orleans' membership table in the key-value store. One key holds the version and all rows, and is written by
+/// compare-and-set. Each silo address has a separate heartbeat key below that key.
 /// </summary>
 /// <remarks>
 /// Used both by applications' silos and by the store's own. A write that is not confirmed throws. So does a read that

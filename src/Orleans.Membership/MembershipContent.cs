@@ -76,5 +76,7 @@ internal sealed record SuspectVote(string By, DateTime At);
 /// <summary>Where a silo is deployed. Orleans only shows it.</summary>
 internal sealed record SiloRole(string? Name, int UpdateZone, int FaultZone);
 
-/// <summary>The last heartbeat at an address.</summary>
+/// <summary>
+/// The time of the latest heartbeat from a silo address, and the generation of the silo that wrote it.
+/// </summary>
 internal sealed record SiloHeartbeat(int Generation, DateTime At);

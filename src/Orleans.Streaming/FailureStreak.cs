@@ -9,7 +9,10 @@ namespace OrleansKv.Streaming;
 /// <param name="secondChance">How long the second event of a streak is retried at least.</param>
 internal sealed class FailureStreak(TimeSpan giveUp, TimeSpan secondChance)
 {
-    /// <summary>After this many slow failures in a row, the subscriber is at fault rather than its events.</summary>
+    /// <summary>
+    /// The number of consecutive slow delivery failures after which the subscriber, rather than its events, is assumed
+    /// to be at fault.
+    /// </summary>
     internal const int SlowFailures = 10;
 
     private const long SlowAttemptMilliseconds = 1000;

@@ -31,7 +31,7 @@ internal sealed partial class FormerTypeNames(IOptions<TypeManifestOptions> mani
         return aliased != formatted && services.GetRequiredService<TypeConverter>().TryParse(aliased, out type!);
     }
 
-    /// <summary>A class or its array with an assembly, by itself or as an argument of a generic type.</summary>
+    /// <summary>Matches an assembly-qualified class or array name, alone or as an argument of a generic type.</summary>
     [GeneratedRegex(@"(?<=^|\[)(?<class>[^\[\],]+)(?<brackets>(\[,*\])*)(?<assembly>,[^\[\],]+)")]
     private static partial Regex Qualified();
 }

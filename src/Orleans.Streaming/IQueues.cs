@@ -1,6 +1,6 @@
 namespace OrleansKv.Streaming;
 
-/// <summary>The queues of a provider, as a producer reaches them.</summary>
+/// <summary>Lets a producer append to the queues of a stream provider.</summary>
 /// <remarks>Every failure is an <see cref="OrleansException"/>, which can travel to the caller of a grain.</remarks>
 internal interface IQueues
 {

@@ -45,7 +45,9 @@ internal sealed class OrleansInternals : IConfigurationValidator
 
     public static MethodInfo Error { get; } = Method("ErrorInStream");
 
-    /// <summary>Whether an activation has subscribed or resumed.</summary>
+    /// <summary>
+    /// Whether a grain activation has an observer for the subscription, from subscribing or resuming.
+    /// </summary>
     /// <param name="extension">The target of a call of <see cref="Deliver"/>.</param>
     public static bool HasObserver(object extension, GuidId subscription) =>
         ((IDictionary)Observers!.GetValue(extension)!).Contains(subscription);

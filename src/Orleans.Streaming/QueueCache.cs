@@ -17,14 +17,16 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
     : IQueueCache
 {
     /// <summary>
-    /// The most woken streams whose subscribers the agent looks up at a time. After a restart with thousands of lagging
-    /// subscribers, more would overload the store and delay new events.
+    /// The most streams with pending events whose subscribers the pulling agent looks up at a time. After a restart
+    /// with thousands of lagging subscribers, more would overload the store and delay new events.
     /// </summary>
     private const int Lookups = 32;
 
     private readonly Segments _segments = new(maxBytes);
 
-    /// <summary>The cursors that wait for the store, served in turn.</summary>
+    /// <summary>
+    /// The cursors that are waiting for entries to be loaded from the store. They are served in turn.
+    /// </summary>
     private readonly List<StreamCursor> _starved = [];
     private readonly HashSet<StreamId> _woken = [];
 
@@ -37,7 +39,9 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
 
     public bool HasStarted => End > 0;
 
-    /// <summary>The agent is stopping, and no longer looks for the subscribers of what it reads.</summary>
+    /// <summary>
+    /// Whether the pulling agent is stopping, and so no longer looks up subscribers for the events it reads.
+    /// </summary>
     public bool IsClosed { get; set; }
 
     public long Oldest { get; private set; }
@@ -125,7 +129,10 @@ internal sealed class QueueCache(Action onWanted, TimeProvider time, ILogger log
         _woken.UnionWith(served.Where(cursor => cursor.Fill() || !cursor.IsStarved).Select(cursor => cursor.Stream));
     }
 
-    /// <summary>Adds the next batches of a cursor's stream, if they are in memory.</summary>
+    /// <summary>
+    /// Appends the next batches of a cursor's stream to the list. If they are not in memory, requests them from the
+    /// store instead.
+    /// </summary>
     /// <param name="next">The sequence number to start at; then the one to continue at.</param>
     /// <returns>Whether the end of the queue was reached without finding any.</returns>
     public bool Collect(StreamCursor cursor, ref long next, List<EventBatch> into)

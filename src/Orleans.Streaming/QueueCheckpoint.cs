@@ -22,7 +22,10 @@ internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.M
     /// </summary>
     private const int Steps = 16;
 
-    /// <summary>The most bytes for the lagging subscribers, about 5,000 of them: a value has at most 1 MiB.</summary>
+    /// <summary>
+    /// The size limit for a checkpoint's list of lagging subscribers. It fits about 5,000, and keeps the checkpoint
+    /// within the value limit of 1 MiB.
+    /// </summary>
     private const int MaxBytes = 1_000_000;
 
     /// <summary>How many lagging subscribers are stored with their names and errors.</summary>

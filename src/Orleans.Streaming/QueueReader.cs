@@ -59,7 +59,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// <summary>The end of the cache when the previous checkpoint was taken.</summary>
     private long _savedEnd;
 
-    /// <summary>No unread entry is older than this, in Unix milliseconds.</summary>
+    /// <summary>A lower bound for the send times of the unread entries, in Unix milliseconds.</summary>
     private long _readUntil;
 
     public QueueReader(StoredQueues queues, int queue, RetryRules rules, Serializer serializer, ILogger log)

@@ -6,10 +6,10 @@ using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The batches of the entries from one position up to another, which is not included.</summary>
+/// <summary>The event batches read from a range of queue positions. From is inclusive, and To is exclusive.</summary>
 internal sealed record Page(long From, long To, List<EventBatch> Batches);
 
-/// <summary>One queue in the store, as its reader uses it.</summary>
+/// <summary>Reads and trims the entries of one stream queue in the store, and loads and saves its checkpoint.</summary>
 /// <remarks>
 /// Calls throw a <see cref="KeyValueException"/> or an <see cref="OrleansException"/> if the store fails. While a queue
 /// moves to another silo it may have two readers; a delivery by either one counts.
@@ -19,7 +19,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     /// <summary>The most entries in one read. The store also ends a page at 4 MiB.</summary>
     private const int PageEntries = 200;
 
-    /// <summary>Entries that are deleted together: more would delay the writes of producers.</summary>
+    /// <summary>The most entries that are deleted together. More would delay the writes of producers.</summary>
     private const int TrimEntries = 100;
 
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     /// <summary>The revision of the checkpoint; 0: it is not stored yet.</summary>
     private long _revision;
 
-    /// <summary>No entry is left below this position.</summary>
+    /// <summary>The queue position below which all entries have been deleted.</summary>
     private long _trimmed = 1;
 
     public string Name => _prefix;

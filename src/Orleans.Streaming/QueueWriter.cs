@@ -11,7 +11,10 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
     /// <summary>The most bytes of events in one call, chosen so that an entry and its keys stay within 1 MiB.</summary>
     public const int MaxBatchBytes = 1_000_000;
 
-    /// <summary>Batches share an entry up to this size: a larger one would only delay the first of them.</summary>
+    /// <summary>
+    /// The size limit for combining event batches into one queue entry. A larger entry would only delay its first
+    /// batch.
+    /// </summary>
     private const int EntryBytes = 256 * 1024;
 
     /// <summary>The most bytes waiting to be written. It bounds memory if producers do not await their calls.</summary>
@@ -22,7 +25,7 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
 
     private readonly Lock _gate = new();
 
-    /// <summary>The bytes of all events so far. Guarded by the lock.</summary>
+    /// <summary>The total size in bytes of all events ever queued in this writer. Guarded by the lock.</summary>
     private long _added;
 
     /// <summary>The total bytes of the events that have left the waiting list, to be written or failed.</summary>
@@ -86,7 +89,7 @@ internal sealed class QueueWriter(IQueues queues, int queue, Serializer serializ
     {
         public StoredEvents Events => events;
 
-        /// <summary>The bytes of all events up to and including these.</summary>
+        /// <summary>The writer's running total of queued bytes, just after these events were added.</summary>
         public long End => end;
     }
 }

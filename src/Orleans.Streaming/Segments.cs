@@ -9,7 +9,7 @@ namespace OrleansKv.Streaming;
 /// </param>
 internal sealed class Segments(long maxBytes)
 {
-    /// <summary>New entries are added to the last segment up to this size.</summary>
+    /// <summary>The size at which the last segment is full, so that new entries start another.</summary>
     private const int TailBytes = 256 * 1024;
 
     /// <summary>
@@ -28,7 +28,10 @@ internal sealed class Segments(long maxBytes)
     private long _bytes;
     private long _uses;
 
-    /// <summary>Adds the batches of a stream, from a sequence number to the end of its segment.</summary>
+    /// <summary>
+    /// Appends a stream's cached batches to the list, from a sequence number to the end of the segment that contains
+    /// it.
+    /// </summary>
     /// <returns>The position after that segment; null if it has to be read first.</returns>
     public long? Collect(StreamId stream, long sequence, List<EventBatch> into)
     {
@@ -116,7 +119,7 @@ internal sealed class Segments(long maxBytes)
             _all.RemoveAt(first);
     }
 
-    /// <summary>The entries from one position up to another, which is not included.</summary>
+    /// <summary>A cached range of queue positions. From is inclusive, and To is exclusive.</summary>
     private sealed class Segment(long from)
     {
         public long From { get; set; } = from;

@@ -32,7 +32,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, Place star
     /// </summary>
     public Guid? Subscription { get; set; }
 
-    /// <summary>Where a subscriber starts that wants only new events.</summary>
+    /// <summary>The position at which delivery starts if the subscriber wants only new events.</summary>
     public Place Joined { get; private set; } = start;
 
     public Delivery? Delivery { get; set; }

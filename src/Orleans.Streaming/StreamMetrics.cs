@@ -4,7 +4,10 @@ using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
 
-/// <summary>The gauges of the queues that this silo reads, and of those that no silo reads.</summary>
+/// <summary>
+/// Publishes backlog and dead letter gauges for the stream queues that this silo reads, and for those that no silo
+/// reads.
+/// </summary>
 internal sealed class StreamMetrics
 {
     private readonly ConcurrentDictionary<string, Provider> _providers = new();

@@ -16,7 +16,7 @@ public sealed class OrleansKvTestNode
     /// <summary>The node's name: "A", "B" or "C".</summary>
     public string Name => $"{_node.Id}";
 
-    /// <summary>The address of its HTTP API, which stays the same across restarts.</summary>
+    /// <summary>The address of the node's HTTP API, which stays the same across restarts.</summary>
     public Uri Url => new($"http://{_node.Address.Http}");
 
     /// <summary>Whether the node is running. False after a kill or a stop, until the restart.</summary>

@@ -12,7 +12,7 @@ internal sealed class TestFolder
 
     public static string Create() => Directory.CreateTempSubdirectory("orleanskv-test-").FullName;
 
-    /// <summary>Fills a new folder with the files of the one that was closed last.</summary>
+    /// <summary>Extracts the saved data of the node's previous run, if any, into a new folder.</summary>
     public void Open(string folder)
     {
         if (_files is not null) ZipFile.ExtractToDirectory(new MemoryStream(_files), folder);

@@ -8,7 +8,8 @@ namespace OrleansKv.Providers;
 internal sealed class LostStates
 {
     /// <summary>
-    /// The most entries in both tables together. They are emptied every few seconds, unless the store is down.
+    /// The most unwritten states and interrupted deactivations that are tracked, in total. They are reported and
+    /// removed every few seconds, unless the store is down.
     /// </summary>
     private const int MaxEntries = 2_000_000;
 

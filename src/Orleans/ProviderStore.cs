@@ -176,7 +176,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         }
     }
 
-    /// <summary>One page of keys with their values.</summary>
+    /// <summary>Lists one page of keys with their values.</summary>
     public async Task<EntryPage> ListPageAsync(ListQuery query, CancellationToken cancellation)
     {
         try
@@ -203,7 +203,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         }
     }
 
-    /// <summary>The keys with their values, fetched page by page.</summary>
+    /// <summary>Lists the keys with a prefix and their values, page by page.</summary>
     public IAsyncEnumerable<KeyEntry> ListAsync(string prefix, CancellationToken cancellation) =>
         ListAsync(new KeyRange { Prefix = prefix }, cancellation);
 

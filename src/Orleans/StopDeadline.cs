@@ -13,7 +13,7 @@ namespace OrleansKv.Providers;
 internal sealed class StopDeadline(IOptions<HostOptions> host, ILogger<StopDeadline> logger, TimeProvider time)
 #pragma warning restore CA1001
 {
-    /// <summary>A stop that has made no progress for this long is stuck.</summary>
+    /// <summary>How long a shutdown may go without progress before it counts as stuck.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);

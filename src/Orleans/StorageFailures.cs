@@ -22,7 +22,8 @@ internal sealed class StorageFailures(ILogger logger, TimeProvider time)
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A state that fails again within this time after its retry delay is considered to be in a retry loop.
+    /// The window for detecting a retry loop: a state is in one if its read or write fails again this soon after the
+    /// retry delay.
     /// </summary>
     private static readonly TimeSpan Loop = TimeSpan.FromSeconds(1);
 

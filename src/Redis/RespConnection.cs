@@ -18,7 +18,7 @@ internal sealed class RespConnection : IDisposable
     private readonly CommandPipeline _pipeline;
     private readonly RedisSession _session;
 
-    /// <summary>Ends the reading. Commands that have started are still answered.</summary>
+    /// <summary>Cancels the connection's read loop. Commands that have started are still answered.</summary>
     private readonly CancellationTokenSource _end;
 
     /// <summary>The bytes that the partly received request has taken from the node's memory budget.</summary>

@@ -38,7 +38,7 @@ internal sealed class LargeStateRestore(StoreClient client, ServerChoice servers
         }
     }
 
-    /// <summary>Whether the cluster has all chunks that the head names.</summary>
+    /// <summary>Whether the cluster has all chunks of the large grain state that this head record describes.</summary>
     public async Task<bool> IsWholeAsync(StateHead head, CancellationToken cancellation)
     {
         var query = new ListQuery(StateHead.ChunksOf(head.Generation), null, 1) { Mode = ListMode.Count };

@@ -18,7 +18,7 @@ internal sealed class PartialRestore(
     /// <summary>The total size of values at which a group of keys to compare is closed early.</summary>
     private const int TogetherBytes = 16 << 20;
 
-    /// <summary>Bytes of values after which a request ends early.</summary>
+    /// <summary>The total size of values at which a write request is full.</summary>
     private const int RequestBytes = 256 * 1024;
 
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);

@@ -20,24 +20,31 @@ namespace OrleansKv.Cli.Backups;
 internal sealed class Restore(
     Terminal terminal, StoreClient client, ServerChoice servers, BackupReader reader, RestoreOptions options)
 {
-    /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
+    /// <summary>
+    /// The most restore requests in flight: enough to fill group commits, few enough to leave capacity for other
+    /// clients.
+    /// </summary>
     private const int Requests = 6;
 
-    /// <summary>Entries in one request.</summary>
+    /// <summary>The most entries in one restore request.</summary>
     private const int PartKeys = 500;
 
-    /// <summary>Bytes after which a request ends early: far below the smallest useful <c>maxBatchBytes</c>.</summary>
+    /// <summary>
+    /// The size at which a restore request is full, far below the smallest useful <c>maxBatchBytes</c>.
+    /// </summary>
     private const int PartBytes = 256 * 1024;
 
     private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The Idempotency-Key is new for each run. Tombstones remember an earlier one, so a key that was deleted since
-    /// would count as restored and stay deleted.
+    /// The idempotency key of this run's requests. Each run needs a new one: tombstones remember the old one, so an
+    /// entry that was deleted since would count as restored and stay deleted.
     /// </summary>
     private readonly string _id = $"restore {RandomNumberGenerator.GetHexString(32)}";
 
-    /// <summary>The sequences in which a resumed run has found other entries than the saved ones.</summary>
+    /// <summary>
+    /// The sequences whose stored entries differ from those in the backup, as found by a resumed restore.
+    /// </summary>
     private readonly ConcurrentDictionary<string, bool> _overtaken = [];
 
     private RestoreProgress? _progress;
@@ -49,7 +56,7 @@ internal sealed class Restore(
     private long _transient;
     private bool _isSaving = !reader.IsPipe;
 
-    /// <summary>How many keys of each application were left out because the cluster has the application.</summary>
+    /// <summary>The number of skipped keys for each application that already exists in the cluster.</summary>
     private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
 
     private readonly RestoreTarget _target = new(terminal, client, servers);
@@ -66,8 +73,9 @@ internal sealed class Restore(
         Values,
 
         /// <summary>
-        /// Keys that running silos act on as soon as they exist. A reminder or the head of a stream queue could
-        /// activate a grain whose state is missing, and a generation of chunks without its state would be removed.
+        /// The stage for keys that running silos act on as soon as they exist. If restored earlier, a reminder or a
+        /// stream queue's counter could activate a grain whose state is missing, and the chunks of a large state could
+        /// be removed as garbage.
         /// </summary>
         Triggers,
     }

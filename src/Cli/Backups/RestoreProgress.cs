@@ -20,8 +20,8 @@ internal readonly record struct RestoreCounts(
 }
 
 /// <summary>
-/// How far a restore has come, of which file, and into which cluster: FILE.kv-restore. It allows a run to continue in a
-/// cluster that has keys. It does not prove that those keys are still there.
+/// The progress of a restore, saved as FILE.kv-restore with the identities of the backup and the cluster. It lets an
+/// interrupted restore resume in a cluster that has keys, but does not prove that the restored keys still exist.
 /// </summary>
 /// <param name="Digest">Identifies the backup's content and the options of the restore.</param>
 /// <param name="ClearEpoch">

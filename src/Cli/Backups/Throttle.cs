@@ -3,7 +3,7 @@ namespace OrleansKv.Cli.Backups;
 /// <summary>Limits the rate of a backup in keys per second. A long value counts as several keys.</summary>
 internal sealed class Throttle(double keysPerSecond, TimeProvider time)
 {
-    /// <summary>Bytes of values that count as one more key.</summary>
+    /// <summary>The number of value bytes that count as one extra key toward the rate limit.</summary>
     public const int KeyBytes = 16 * 1024;
 
     /// <summary>

@@ -23,7 +23,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
         AfterQuote,
     }
 
-    /// <summary>The lines of the file that have been read to their end.</summary>
+    /// <summary>The number of complete lines read from the file so far.</summary>
     public long Lines { get; private set; } = layout.LinesAbove;
 
     /// <exception cref="LongRowException">

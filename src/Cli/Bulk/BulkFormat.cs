@@ -15,7 +15,7 @@ internal abstract partial record BulkFormat
         + "'kv set KEY @FILE' stores a whole file as one value.";
 
     /// <summary>
-    /// Member names that, at the top of a JSON object, make it an entry, a dump, or a near miss of either.
+    /// The top-level property names that suggest a JSON object is meant as an entry or as another store's dump.
     /// </summary>
     private static readonly string[] EntryMembers = ["key", "Key", "keys", "kvs", "header", "value", "base64"];
 
@@ -107,7 +107,10 @@ internal abstract partial record BulkFormat
 
     private static CliException Refused(string what) => CliException.Usage($"The file is {what}");
 
-    /// <summary>An object, an array or a comment, but not "[section]" or a title such as "[Draft]".</summary>
+    /// <summary>
+    /// Matches the start of JSON text: an object, an array or a comment, but not "[section]" or a title such as
+    /// "[Draft]".
+    /// </summary>
     [GeneratedRegex(@"\A[ \t\r\n]*(\{|/[/*]|\[[ \t\r\n]*[]{[""\d])", RegexOptions.ExplicitCapture)]
     private static partial Regex JsonStart();
 

@@ -71,7 +71,10 @@ internal static class BulkLine
         }
     }
 
-    /// <summary>An entry of a table or a .env file; without a type, its value is text.</summary>
+    /// <summary>
+    /// Validates and converts an entry of a text format such as CSV or .env. Without a media type, its value is plain
+    /// text.
+    /// </summary>
     private static BulkEntry Parse(string key, TextEntry entry)
     {
         try

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// How far an import has come, of which file, and into which cluster. It only says which lines are worth comparing
-/// with the store before they are written: their keys may have been deleted since.
+/// The saved progress of an import, with the identities of the file and the cluster. A resumed import still compares
+/// the completed lines with the store, because their keys may have been deleted since.
 /// </summary>
 /// <param name="Done">All lines up to this one are completed, successfully or not.</param>
 /// <param name="ClusterId">
@@ -16,7 +16,9 @@ internal sealed record Checkpoint(
 {
     public static string PathFor(string file) => file + ".kv-progress";
 
-    /// <summary>The start of an import of this file, in its current state, into this cluster.</summary>
+    /// <summary>
+    /// Creates the initial checkpoint, with no lines done, for importing this file into this cluster.
+    /// </summary>
     public static Checkpoint Start(string file, ClusterIdentity cluster)
     {
         var info = new FileInfo(file);
@@ -66,7 +68,7 @@ internal enum LineEnd
 {
     Imported,
 
-    /// <summary>The entry's key has this value already.</summary>
+    /// <summary>The key already has the imported value.</summary>
     Present,
     Refused,
     Expired,
@@ -74,7 +76,7 @@ internal enum LineEnd
     /// <summary>The entry's key exists, and was not to be replaced.</summary>
     Kept,
 
-    /// <summary>A sequence has another entry at its position, which is kept.</summary>
+    /// <summary>The line was not stored, because its position in a sequence already holds a different entry.</summary>
     Occupied,
 
     /// <summary>An empty line, which is skipped.</summary>

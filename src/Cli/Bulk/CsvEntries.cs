@@ -20,7 +20,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private readonly BoundedRows _rows;
     private CsvReader _parser;
 
-    /// <summary>The lines of the file before the first one that this parser has read.</summary>
+    /// <summary>The number of lines in the file before the point where the current CSV parser started.</summary>
     private long _linesBefore;
 
     /// <summary>The column index of each name in <see cref="Known"/>; -1 if the table lacks it.</summary>
@@ -30,7 +30,10 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private long _number;
     private bool _hasBadQuote;
 
-    /// <summary>A rejected row that spans lines: it may have swallowed other rows, so each line is reported.</summary>
+    /// <summary>
+    /// The line numbers of a rejected multi-line row, and the next one to report. Each line is reported, because the
+    /// row may have swallowed other rows.
+    /// </summary>
     private (long First, long Next, long Last) _swallowed = (0, 1, 0);
 
     public CsvEntries(

@@ -58,7 +58,9 @@ internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntr
     {
         public DumpOrigin Origin { get; set; }
 
-        /// <summary>The line of the last entry that has been handed on.</summary>
+        /// <summary>
+        /// The line number of the group's last entry that was returned to the caller; null if none was.
+        /// </summary>
         public long? LastPassed { get; set; }
 
         public bool IsOpen => Origin == DumpOrigin.Unknown;

@@ -75,7 +75,7 @@ internal static class DumpEntry
             && Encoding.UTF8.GetString(bytes).All(next => !char.IsControl(next) || char.IsWhiteSpace(next));
     }
 
-    /// <summary>The key as its store shows it; null if there is none.</summary>
+    /// <summary>Returns the key of a dump entry, decoding etcd's base64; null if the entry has no key.</summary>
     public static string? KeyOf(JsonElement entry) =>
         !entry.TryGetProperty("key", out var key) && !entry.TryGetProperty("Key", out key) ? null
         : IsOfEtcd(entry) && key.TryGetBytesFromBase64(out var bytes) && Utf8.IsValid(bytes)

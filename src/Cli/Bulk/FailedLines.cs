@@ -4,7 +4,8 @@ using System.Text.Json;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// FILE.kv-failed: one JSON object for each rejected line. Without a file they go to standard error.
+/// Records the rejected lines of an import in FILE.kv-failed, one JSON object each, or on standard error if there is no
+/// file.
 /// </summary>
 internal sealed class FailedLines(string? file, TextWriter error)
 {
@@ -24,13 +25,15 @@ internal sealed class FailedLines(string? file, TextWriter error)
 
     public int Count { get; private set; }
 
-    /// <summary>Removes the records of an earlier run: this one reads every line again.</summary>
+    /// <summary>
+    /// Deletes the rejected lines recorded by an earlier import, because this import reads every line again.
+    /// </summary>
     public void Begin() => Write(path =>
     {
         if (File.Exists(path)) File.Delete(path);
     });
 
-    /// <summary>Writes the record to disk before the line counts as completed.</summary>
+    /// <summary>Records a rejected line immediately, so that it is reported before it counts as completed.</summary>
     public void Add(FailedLine failed)
     {
         var text = JsonSerializer.Serialize(failed, Readable.FailedLine);

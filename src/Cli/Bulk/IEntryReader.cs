@@ -8,7 +8,10 @@ internal interface IEntryReader
     ValueTask<RawEntry?> NextAsync(CancellationToken cancellation);
 }
 
-/// <summary>An entry that is not validated yet; without JSON, text or a problem, it is a line to skip.</summary>
+/// <summary>
+/// An entry as read from an import file, before validation. If it has no JSON, text or problem, it stands for a line to
+/// skip.
+/// </summary>
 /// <param name="Number">
 /// Counts entries and skipped lines from 1: in a file with one entry a line, it is the number of the line.
 /// </param>
@@ -18,10 +21,10 @@ internal interface IEntryReader
 internal readonly record struct RawEntry(
     long Number, long Line, ReadOnlyMemory<byte> Json = default, string? Problem = null)
 {
-    /// <summary>The key in a format other than JSON, if it could be read.</summary>
+    /// <summary>The entry's key, if the file is not JSON and the key could be read.</summary>
     public string? Key { get; init; }
 
-    /// <summary>Everything but the key of an entry in a format other than JSON.</summary>
+    /// <summary>The entry's value and metadata, if the file is not JSON.</summary>
     public TextEntry? Text { get; init; }
 
     /// <summary>The store that exported the entry, as inferred from it and its neighbors.</summary>

@@ -20,7 +20,9 @@ internal sealed class Import(
     private CliException? _fatal;
     private long _bytes;
 
-    /// <summary>The lines that an interrupted run has completed, and how many of them had to be stored again.</summary>
+    /// <summary>
+    /// The number of lines that an interrupted import had completed, and how many of them had to be stored again.
+    /// </summary>
     private long _resumed, _storedAgain;
     private bool _isSaving = file is not null && !options.IsDryRun;
 

@@ -6,7 +6,10 @@ namespace OrleansKv.Cli.Bulk;
 /// </summary>
 internal sealed class ImportRoutes(ServerChoice servers, string? application)
 {
-    /// <summary>Concurrent requests: enough to fill group commits, few enough to leave capacity for others.</summary>
+    /// <summary>
+    /// The target number of concurrent import requests: enough to fill group commits, few enough to leave capacity for
+    /// other clients.
+    /// </summary>
     private const double UsualWorkers = 6;
 
     private readonly string _prefix = application is null ? "" : Applications.PrefixOf(application);

@@ -22,7 +22,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     /// <summary>The zero-based column of the next byte to read.</summary>
     private int _column;
 
-    /// <summary>Whether something other than white space was in the current line.</summary>
+    /// <summary>Whether the current line has contained anything but white space so far.</summary>
     private bool _isUsed;
 
     private bool _isInArray;
@@ -184,7 +184,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return false;
     }
 
-    /// <summary>Skips an entry without keeping it: the other entries of a dump follow in the same line.</summary>
+    /// <summary>
+    /// Skips one entry without buffering it, and leaves the rest of the line, where a dump has its other entries.
+    /// </summary>
     /// <returns>False if the line ends first.</returns>
     private async ValueTask<bool> SkipWithinLineAsync(CancellationToken cancellation)
     {
@@ -202,8 +204,8 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     }
 
     /// <summary>
-    /// Skips the line, and the following ones up to one that begins as an entry does: with a brace that is not further
-    /// to the right.
+    /// Skips the rest of a bad entry's line. For a multi-line entry, continues to the next line that opens with a brace
+    /// and is indented no deeper than that entry.
     /// </summary>
     private async ValueTask SkipAsync(bool isOneLine, CancellationToken cancellation)
     {

@@ -9,7 +9,7 @@ internal sealed record ImportLine(long Number, long Line, BulkEntry Entry)
 {
     public string Key => Entry.Key;
 
-    /// <summary>Whether it holds the last position of a sequence.</summary>
+    /// <summary>Whether the line sets a sequence's counter (head), the key that records its last position.</summary>
     public bool IsHead =>
         SequenceKeys.PrefixOfHead(Key) is not null && SequenceKeys.PositionIn(Entry.Value) is not null;
 

@@ -30,8 +30,8 @@ internal static class ProgressFile
 }
 
 /// <summary>
-/// Which cluster answers: an interrupted import or restore is resumed only in the same one, with the same
-/// application, and only if it was not cleared since.
+/// Identifies the cluster that an import or restore writes to. An interrupted run resumes only in the same cluster and
+/// application, and only if the cluster has not been cleared since.
 /// </summary>
 /// <param name="ClearEpoch">The highest clear counter that any of the servers reports.</param>
 internal sealed record ClusterIdentity(string Id, long ClearEpoch)

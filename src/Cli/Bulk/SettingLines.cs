@@ -2,7 +2,9 @@ using System.Text;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The lines of a settings file, with one character for each byte, for <see cref="TextDecoder"/>.</summary>
+/// <summary>
+/// Reads the lines of a settings file as one character per byte, which <see cref="TextDecoder"/> decodes later.
+/// </summary>
 internal sealed class SettingLines(Stream stream)
 {
     private readonly ByteLines _lines = new(stream);
@@ -36,7 +38,7 @@ internal sealed class SettingLines(Stream stream)
         return Encoding.Latin1.GetString(text);
     }
 
-    /// <summary>Puts the last lines back.</summary>
+    /// <summary>Pushes back lines that were just read, so that they are returned again.</summary>
     public void Unread(IEnumerable<string> lines)
     {
         foreach (var line in lines.Reverse()) _unread.Push(line);

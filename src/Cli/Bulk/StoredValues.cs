@@ -31,7 +31,7 @@ internal sealed class StoredValues(StoreClient client, ServerChoice servers, str
         return all;
     }
 
-    /// <summary>Whether each entry is stored exactly so, including its time of expiry.</summary>
+    /// <summary>Checks for each entry whether the store has an identical one, including its expiry time.</summary>
     /// <exception cref="CliException">No server answered.</exception>
     public async Task<bool[]> HasExactlyAsync(IReadOnlyList<BulkEntry> entries, CancellationToken cancellation)
     {

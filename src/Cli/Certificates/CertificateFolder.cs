@@ -17,10 +17,12 @@ internal sealed class CertificateFolder(string folder)
     /// <summary>The folder with copies of the files that this object has replaced; null if there are none.</summary>
     public string? Replaced { get; private set; }
 
-    /// <summary>Whether there is no certificate and no key, and so no sign that the cluster has a CA.</summary>
+    /// <summary>
+    /// Whether the folder has neither certificates nor a CA key, so nothing suggests that the cluster has a CA.
+    /// </summary>
     public bool IsUnused => !Has(Authority) && !HasKey(Authority) && !Names().Any();
 
-    /// <summary>The certificates, without those of the CA, by the name of their files.</summary>
+    /// <summary>Returns the file names of the node and client certificates, without their extension.</summary>
     public IEnumerable<string> Names() => !Directory.Exists(Path) ? [] : Directory.EnumerateFiles(Path, "*.crt")
         .Select(file => System.IO.Path.GetFileNameWithoutExtension(file)!)
         .Where(name => name != Authority).Order(StringComparer.Ordinal);
@@ -47,7 +49,7 @@ internal sealed class CertificateFolder(string folder)
         return Open(CertificateOf(Authority)).WithKey(Open(KeyOf(Authority)));
     }
 
-    /// <summary>Adds a CA, which issues from now on. The certificates that the old one has issued stay valid.</summary>
+    /// <summary>Saves a new CA, which signs all future certificates. Those that the old CA issued stay valid.</summary>
     /// <param name="isFirst">Whether the caller has found the folder unused.</param>
     public void WriteAuthority(X509Certificate2 authority, bool isFirst)
     {

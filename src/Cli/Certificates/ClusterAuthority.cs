@@ -67,7 +67,7 @@ internal sealed class ClusterAuthority(Terminal terminal, Home home)
         return Issue(missing, hosts, days);
     }
 
-    /// <summary>Replaces the certificates that exist.</summary>
+    /// <summary>Reissues the existing certificates of all nodes, one node or one client.</summary>
     /// <param name="node">Null: all nodes.</param>
     public IReadOnlyList<string> Renew(string? node, string? client, IReadOnlyList<string> hosts, int days)
     {

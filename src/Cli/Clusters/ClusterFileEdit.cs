@@ -28,7 +28,7 @@ internal static class ClusterFileEdit
         foreach (var name in names) nodes.Remove(name);
     });
 
-    /// <summary>Replaces the first string with this text, if there is one.</summary>
+    /// <summary>Replaces the first JSON string in the cluster file that equals the text, if there is one.</summary>
     public static void ReplaceText(Home home, string text, string replacement) => Replace(
         home, JsonSerializer.Serialize(replacement, ClusterJson.Default.String),
         (ref reader) => reader.TokenType == JsonTokenType.String && reader.ValueTextEquals(text));

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace OrleansKv.Cli.Clusters;
 
-/// <summary>A cluster that the user has given a name.</summary>
+/// <summary>A named cluster that the user has saved with 'kv context add'.</summary>
 /// <param name="Servers">Its nodes as host:port or URL.</param>
 /// <param name="Ca">The file with the certificates of its CA; null: the system's are trusted.</param>
 /// <param name="TokenFile">The file with the token for it. The token itself is never stored here.</param>
@@ -11,7 +11,7 @@ namespace OrleansKv.Cli.Clusters;
 internal sealed record Context(
     IReadOnlyList<string> Servers, string? Ca = null, string? TokenFile = null, bool? Fixed = null)
 {
-    /// <summary>The name that stands for the cluster on this machine, so that no context can have it.</summary>
+    /// <summary>The reserved context name for the cluster on this machine.</summary>
     public const string Local = "local";
 
     public IReadOnlyList<Server> Nodes() => [.. Servers.Select(Parse)];

@@ -19,7 +19,9 @@ internal sealed class Home(string folder, bool isNamed = false)
 
     public string LogPath(string node) => Path.Combine(Folder, node + ".log");
 
-    /// <summary>Whether its nodes are started without silos, whatever membership the cluster file has.</summary>
+    /// <summary>
+    /// Whether the cluster's nodes are started without silos, regardless of the membership in the cluster file.
+    /// </summary>
     public bool IsStandalone
     {
         get => File.Exists(StandalonePath);
@@ -72,7 +74,7 @@ internal sealed class Home(string folder, bool isNamed = false)
         return free;
     }
 
-    /// <summary>A new folder that only this user can read; one that exists stays as it is.</summary>
+    /// <summary>Creates a folder that only this user can read. An existing folder is left unchanged.</summary>
     public static void MakePrivate(string folder)
     {
         const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -10,13 +10,13 @@ internal static class HomeNodes
 
     private const string Loopback = "127.0.0.1";
 
-    /// <summary>The distance between the HTTP port of a node and its highest one.</summary>
+    /// <summary>The offset from a node's HTTP port to the highest port that the node uses.</summary>
     private const int PortSpan = 300;
 
     /// <summary>The distance between the first HTTP port and the first Redis port.</summary>
     private const int RedisOffset = 63;
 
-    /// <summary>Nodes on this machine, at consecutive ports.</summary>
+    /// <summary>Builds the cluster file for a new local cluster, whose nodes get consecutive ports.</summary>
     /// <param name="database">The database with the membership of the silos; null: it is in the store itself.</param>
     /// <param name="isFree">Whether a port can be a Redis port; null: the nodes get none.</param>
     public static ClusterFile New(
@@ -61,7 +61,7 @@ internal static class HomeNodes
             + "repeat the command.");
     }
 
-    /// <summary>The HTTP port that A has, or would have.</summary>
+    /// <summary>The cluster's base port: the HTTP port of node A, even if that node was removed.</summary>
     public static int BasePort(this ClusterFile file) =>
         PortOf(file.Nodes.First().Value.Http) - Offset(file.Nodes.First().Key);
 

@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace OrleansKv.Cli.Clusters;
 
 /// <summary>
-/// Where this program comes from: a clone, whose kv script names its folder in KV_ROOT, or the .NET tool.
+/// The paths and command name that depend on how kv is installed: as a .NET tool, or in a repository clone, whose kv
+/// script sets KV_ROOT.
 /// </summary>
 internal sealed class Installation(Func<string, string?> environment)
 {

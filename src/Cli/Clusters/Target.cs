@@ -12,10 +12,12 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     /// </summary>
     public bool IsWholeLocalCluster { get; private init; }
 
-    /// <summary>Whether commands may also use the other nodes of the cluster, and those that it gets later.</summary>
+    /// <summary>
+    /// Whether commands may fail over to nodes beyond the listed servers, including nodes that are added later.
+    /// </summary>
     public bool Follows { get; private init; }
 
-    /// <summary>The URL of a server has a user or a password, which are not sent.</summary>
+    /// <summary>Whether a server's URL includes a user name or password, which kv does not send.</summary>
     public bool IgnoresCredentials { get; private init; }
 
     /// <summary>Separates the servers in KV_SERVERS and in 'context add'.</summary>
@@ -76,7 +78,7 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         };
     }
 
-    /// <summary>The named servers; without a name, all nodes in the cluster file.</summary>
+    /// <summary>Resolves server names or addresses. If none are given, returns all nodes in the cluster file.</summary>
     private static ServerChoice Choose(Home home, IReadOnlyList<string> names)
     {
         var addresses = names.Select(Server.FromAddress).OfType<Server>().ToList();

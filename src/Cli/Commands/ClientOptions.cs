@@ -170,7 +170,7 @@ internal static class OptionParsing
         if (Number(result) < 1) result.AddError($"{option.Name} must be a revision, which is 1 or higher.");
     });
 
-    /// <summary>A time to live; anything else is reported as a usage error.</summary>
+    /// <summary>Parses an argument as a time to live in seconds, and reports invalid input as a usage error.</summary>
     public static double? TimeToLive(ArgumentResult result)
     {
         try

@@ -3,8 +3,8 @@ using System.CommandLine;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>
-/// completion: a script for the shell, which asks this program for the words that may follow: the parser answers
-/// 'kv [suggest:POSITION] LINE' itself.
+/// Defines 'kv completion', which prints a tab completion script for a shell. The script gets its suggestions from 'kv
+/// [suggest:POSITION] LINE', which the command-line parser answers itself.
 /// </summary>
 internal static class CompletionCommand
 {

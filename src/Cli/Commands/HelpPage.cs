@@ -12,7 +12,7 @@ namespace OrleansKv.Cli.Commands;
 /// </summary>
 internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLineAction
 {
-    /// <summary>The name of a last argument that is a program with arguments of its own.</summary>
+    /// <summary>The help name of a trailing argument that holds a command to run, as in 'kv lock'.</summary>
     public const string Program = "-- command";
 
     public static void On(RootCommand root)
@@ -75,7 +75,9 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
     [GeneratedRegex(@" \[default: [^\]]*\]$")]
     private static partial Regex DefaultAtEnd();
 
-    /// <summary>Two optional arguments, around which the library has put another pair of brackets.</summary>
+    /// <summary>
+    /// Matches two optional arguments that System.CommandLine has wrapped in extra brackets, as in "[[a] [b]]".
+    /// </summary>
     [GeneratedRegex(@"\[(\[\w+\] \[\w+\])\]")]
     private static partial Regex NestedOptional();
 

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;
 
-/// <summary>'history' with its subcommands, and 'revert'.</summary>
+/// <summary>Defines the commands 'kv history', with its subcommands, and 'kv revert'.</summary>
 internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
 {
     /// <summary>

@@ -76,7 +76,10 @@ internal static class LockCommands
                 .ListAsync(Prefix.Of(parsed.GetValue(prefix) ?? ""), clock, cancellation));
     }
 
-    /// <summary>Runs the command on the .NET client, whose failures become exit codes.</summary>
+    /// <summary>
+    /// Gives a command the client options, and an action that runs with the .NET client. The client's failures become
+    /// exit codes.
+    /// </summary>
     private static Command With(
         Command command, Terminal terminal,
         Func<ParseResult, IKeyValueClient, StoreClock, CancellationToken, Task<int>> run)

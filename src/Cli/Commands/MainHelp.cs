@@ -40,7 +40,10 @@ internal static partial class MainHelp
         return string.Join("\n\n", [description, usage, Examples, .. groups, options, ExitCode.Help]);
     }
 
-    /// <summary>A command with its continuation lines, on which a narrow terminal may also put arguments.</summary>
+    /// <summary>
+    /// Matches one command's row in the help, including its wrapped lines, which may hold arguments on a narrow
+    /// terminal.
+    /// </summary>
     [GeneratedRegex(@"^  (?<name>[a-z]+) .*(\n  (?![a-z]+ ).*)*", RegexOptions.Multiline)]
     private static partial Regex Row();
 }

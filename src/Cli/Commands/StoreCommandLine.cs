@@ -38,7 +38,9 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         yield return histories.Revert();
     }
 
-    /// <summary>A command with the arguments and options that its operation takes.</summary>
+    /// <summary>
+    /// Defines a command that changes one key, with the arguments and options that its operation takes.
+    /// </summary>
     /// <param name="implied">The condition if none is given.</param>
     private Command Write(string name, string does, OperationInfo operation, Condition implied = default)
     {

@@ -90,7 +90,9 @@ internal sealed class StoreWords(Terminal terminal)
             throw CliException.Usage("Nothing was deleted.");
     }
 
-    /// <summary>A command that talks to servers: converts its arguments into a store command.</summary>
+    /// <summary>
+    /// Gives a command the client options, and an action that converts its arguments to a store command and runs it.
+    /// </summary>
     public Command Make(
         Command command, Func<ParseResult, CancellationToken, Task<StoreCommand>> word)
     {

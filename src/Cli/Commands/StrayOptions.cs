@@ -9,13 +9,18 @@ namespace OrleansKv.Cli.Commands;
 /// </summary>
 internal static class StrayOptions
 {
-    /// <summary>The name of an argument, or the help name of an option, that may be any text.</summary>
+    /// <summary>
+    /// The name that marks an argument or option as accepting any text, even text that looks like an option.
+    /// </summary>
     private const string Value = "value";
 
     /// <summary>The name of an argument whose words are keys and values in turn.</summary>
     public const string Pairs = "key value";
 
-    /// <summary>Warns of each value that is an option of kv. Words after "--" are never options.</summary>
+    /// <summary>
+    /// Rejects stray options, and warns about values that are spelled like one of kv's options. Words after "--" are
+    /// never options.
+    /// </summary>
     /// <exception cref="CliException">A word that is not a value is spelled like an option.</exception>
     public static void Check(ParseResult parsed, string[] arguments, Action<string> warn)
     {

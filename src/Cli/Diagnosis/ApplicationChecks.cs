@@ -42,7 +42,7 @@ internal sealed class ApplicationChecks(StoreClient store, ServerChoice servers,
     }
 }
 
-/// <summary>The keys of one application.</summary>
+/// <summary>Read access to the keys of one application, for the checks of 'kv doctor'.</summary>
 /// <param name="List">Lists the keys that match a query. Its second argument says whether to include values.</param>
 internal sealed record ExaminedKeys(string Application, Func<ListQuery, bool, IAsyncEnumerable<KeyEntry>> List)
 {

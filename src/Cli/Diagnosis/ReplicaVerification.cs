@@ -9,7 +9,7 @@ internal sealed class ReplicaVerification(Terminal terminal, Connection connecti
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long the node that compares may be silent.</summary>
+    /// <summary>How long to wait without an answer from the node that runs the comparison.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     private readonly NodeClient _nodes = new(terminal.Time, connection.Client.Access);

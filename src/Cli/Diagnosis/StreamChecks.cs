@@ -32,7 +32,7 @@ internal sealed class StreamChecks(ExaminedKeys keys, TimeProvider time)
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The queues that were ahead of their checkpoints at the first look.</summary>
+    /// <summary>The queues that had events beyond their checkpoints when they were first checked.</summary>
     private readonly List<Unread> _waiting = [];
 
     public async Task<List<Finding>> FindAsync(CancellationToken cancellation)

@@ -123,7 +123,7 @@ internal sealed class History(string? path)
     }
 }
 
-/// <summary>Ctrl-R: the newest earlier line that contains the typed text.</summary>
+/// <summary>The state of a Ctrl-R search, which finds the newest history line that contains the typed text.</summary>
 internal sealed class HistorySearch(IReadOnlyList<string> lines)
 {
     private int _at = lines.Count;

@@ -38,10 +38,10 @@ internal sealed class JsonScan
     private JsonReaderState _state = new(JsonWord.Deep);
     private byte[] _rest = [];
 
-    /// <summary>The closing bracket has been seen; more text may follow it.</summary>
+    /// <summary>Whether the JSON value is complete. More text may follow its closing bracket.</summary>
     public bool IsWhole { get; private set; }
 
-    /// <summary>No continuation can make it valid JSON.</summary>
+    /// <summary>Whether the input so far is invalid JSON, whatever follows.</summary>
     public bool IsBroken { get; private set; }
 
     public void Add(string text)

@@ -62,7 +62,7 @@ internal readonly record struct LineView(string Row, int Column)
     }
 }
 
-/// <summary>Choices side by side, as ls shows files.</summary>
+/// <summary>Lays out completion choices in columns, as ls does with file names.</summary>
 internal static class Columns
 {
     private const int Gap = 2;

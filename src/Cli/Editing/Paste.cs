@@ -21,7 +21,9 @@ internal sealed class Paste
     /// <summary>Whether a paste has begun and its closing bracket has not arrived yet.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>Handles a key.</summary>
+    /// <summary>
+    /// Processes one keystroke: collects it if it belongs to a paste, and otherwise returns it to the caller.
+    /// </summary>
     /// <param name="more">Whether more keys are waiting, in which case an escape may begin a paste marker.</param>
     /// <param name="pasted">The text, once it is complete.</param>
     /// <returns>Keys that turned out not to be part of a paste, and have to be handled.</returns>

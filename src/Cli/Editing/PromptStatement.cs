@@ -23,7 +23,7 @@ internal sealed class PromptStatement
 
     public string Text => _text.ToString();
 
-    /// <summary>The command continues on the next line.</summary>
+    /// <summary>Whether the command is unfinished, and continues on the next line.</summary>
     public bool IsOpen { get; private set; }
 
     /// <summary>

@@ -12,10 +12,10 @@ internal readonly record struct Token(string Text, int Begin, int End, bool IsPl
     /// <summary>The first escape outside quotes that may be meant literally, as in CORP\rita; null if none.</summary>
     public string? BareEscape { get; init; }
 
-    /// <summary>Quotes were removed that do not enclose the whole word, as in ['a','b'].</summary>
+    /// <summary>Whether parsing removed quotes that enclosed only part of the word, as in ['a','b'].</summary>
     public bool LostQuotes { get; init; }
 
-    /// <summary>A # that stands alone, without quotes.</summary>
+    /// <summary>Whether the word is a single unquoted #, which may begin a comment.</summary>
     public bool IsHash => Text == "#" && End == Begin + 1;
 }
 
@@ -38,7 +38,7 @@ internal static class Splitter
                 : "A quote is not closed.");
     }
 
-    /// <summary>Splits an incomplete line: its last word may be open.</summary>
+    /// <summary>Splits a line that is still being typed, so its last word may have an unclosed quote.</summary>
     public static List<Token> SplitSoFar(string line, bool strict = false)
     {
         var tokens = new List<Token>();
@@ -127,7 +127,9 @@ internal static class Quoting
 {
     public static string Quote(string text) => IsPlain(text) ? text : Open(text) + "\"";
 
-    /// <summary>As <see cref="Quote"/>, for a word that is not complete yet.</summary>
+    /// <summary>
+    /// Quotes text like <see cref="Quote"/>, but omits the closing quote so that the user can keep typing.
+    /// </summary>
     public static string Open(string text)
     {
         if (IsPlain(text)) return text;

@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Http;
 
-/// <summary>The nodes that a cluster has besides those that a command began with.</summary>
+/// <summary>A source of additional nodes to fail over to, beyond the servers that a command started with.</summary>
 internal interface IMoreServers : IDisposable
 {
     IReadOnlyList<Server> Known { get; }

@@ -57,7 +57,7 @@ internal sealed class NodeClient(TimeProvider time, Access? access = null, TimeS
         }
     }
 
-    /// <summary>Whether something listens there.</summary>
+    /// <summary>Whether any process accepts connections at the server's address.</summary>
     public static async Task<bool> IsTakenAsync(Server server, CancellationToken cancellation)
     {
         var uri = new Uri(server.Address);

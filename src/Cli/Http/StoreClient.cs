@@ -43,7 +43,10 @@ internal sealed class StoreClient : IDisposable
 
     public ServerProbes Probes { get; }
 
-    /// <summary>Whether --timeout bounds all waiting, as <see cref="CliRetries"/> arranges for a command.</summary>
+    /// <summary>
+    /// Whether a command's --timeout sets how long to retry, even after refused connections. See
+    /// <see cref="CliRetries"/>.
+    /// </summary>
     public bool HasTimeout => _policy.RefusedPatience == _policy.Deadline;
 
     /// <summary>The source of further nodes to fail over to; null to use only the given servers.</summary>
@@ -152,7 +155,10 @@ internal sealed class StoreClient : IDisposable
 
     public void Dispose() => _sender.Dispose();
 
-    /// <summary>Whether a probe is worth its round trip. Most commands end before they could learn otherwise.</summary>
+    /// <summary>
+    /// Whether another server could take the request, which makes probing first worth its round trip. Most commands end
+    /// too soon to notice a slow server in any other way.
+    /// </summary>
     private bool HasAlternatives(ServerChoice choice) =>
         ServersOf(choice).Count > 1 || (choice.Failover && More is { ExpectsMore: true });
 
@@ -190,7 +196,8 @@ internal static class CliRetries
         }
 
         /// <summary>
-        /// For bulk loads: long enough for a killed node to be restarted. Retrying the same put is harmless.
+        /// Returns the retry policy for bulk loads, which waits long enough for a killed node to be restarted. Retrying
+        /// the same put is harmless.
         /// </summary>
         public static RetryPolicy Patient(double? seconds) =>
             new()

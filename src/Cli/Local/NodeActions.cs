@@ -13,7 +13,9 @@ internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster clu
     /// <summary>How the last action ended.</summary>
     public string Message { get; private set; } = "";
 
-    /// <summary>"starting", "stopping" or "killing"; null if no action is in progress.</summary>
+    /// <summary>
+    /// Returns the action in progress on a node: "starting", "stopping" or "killing"; null if there is none.
+    /// </summary>
     public string? InProgress(string node) => _inProgress.GetValueOrDefault(node);
 
     public void Start(string node) => Begin(node, "starting", async cancellation =>

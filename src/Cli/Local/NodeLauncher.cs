@@ -89,7 +89,9 @@ internal sealed class NodeLauncher(string dll, Home home, string? restore = null
 /// <summary>A node's log file.</summary>
 internal static class NodeLog
 {
-    /// <summary>The size in MiB below which a running node keeps its log, on systems where it can.</summary>
+    /// <summary>
+    /// The size limit of a node's log, in MiB. A running node enforces it on systems where that is possible.
+    /// </summary>
     public const int Limit = 10;
 
     /// <summary>Moves the log of an earlier run aside if it exceeds the size limit.</summary>

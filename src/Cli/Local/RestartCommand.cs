@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Local;
 /// <summary>'restart': all nodes at the same time, or one after another while the others serve.</summary>
 internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
 {
-    /// <summary>The lowest feature level at which the nodes of this release serve beside those of another.</summary>
+    /// <summary>The lowest feature level that running nodes need for a rolling restart into this release.</summary>
     private const int SharedLevel = 5;
 
     /// <summary>

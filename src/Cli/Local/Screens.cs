@@ -58,7 +58,9 @@ internal static class Screens
         terminal.Out.WriteLine($"cluster {id}, configuration {any.ConfigurationEpoch}{level}");
     }
 
-    /// <summary>The busiest keys of all nodes together, below a heading; nothing if there are none.</summary>
+    /// <summary>
+    /// Formats the table of the busiest keys, summed over all nodes. Returns no lines if no key is busy.
+    /// </summary>
     public static IEnumerable<string> BusyKeys(IEnumerable<NodeReport?> reports)
     {
         const int Shown = 10;
@@ -84,8 +86,8 @@ internal static class Screens
     }
 
     /// <summary>
-    /// "ready", "not ready", "removed", "not added", "converting", "down" or "no answer": from the process and from
-    /// what the node reports.
+    /// Returns a node's state, judged by its process and its status: "ready", "not ready", "removed", "not added",
+    /// "converting", "down" or "no answer".
     /// </summary>
     public static string State(NodeReport report) => report switch
     {
@@ -97,13 +99,15 @@ internal static class Screens
         _ => "no answer",
     };
 
-    /// <summary>The state for a table without lines below it, where a ready node may also be "slow".</summary>
+    /// <summary>
+    /// Returns a node's state for the live table, which has no notes below it, and so shows "slow" as a state.
+    /// </summary>
     public static string LiveState(NodeReport report) =>
         report.Status is { Ready: true } status && SlowNodes.In([status]).Any(slow => slow.Node == status.Node)
             ? "slow"
             : State(report);
 
-    /// <summary>The state as the end of a sentence: "is ready", "does not answer".</summary>
+    /// <summary>Phrases a node's state to follow its name, as in "is ready" or "does not answer".</summary>
     public static string Sentence(string state) => state == "no answer" ? "does not answer" : $"is {state}";
 
     private static void AddReport(Table table, NodeReport report)

@@ -1,9 +1,11 @@
 namespace OrleansKv.Cli.Local;
 
-/// <summary>The nodes that a cluster calls slow, for the status and the doctor.</summary>
+/// <summary>Finds the nodes that the cluster reports as slow, for 'kv status' and 'kv doctor'.</summary>
 internal static class SlowNodes
 {
-    /// <summary>Returns a row for each slow node: its own if it has answered, and otherwise that of a peer.</summary>
+    /// <summary>
+    /// Returns a status row for each slow node, preferring the node's own report to a peer's report about it.
+    /// </summary>
     public static IEnumerable<NodeStatus> In(IEnumerable<ClusterStatus?> statuses) => statuses
         .SelectMany(status => status?.Nodes ?? [])
         .Where(row => row.Slow is not null)

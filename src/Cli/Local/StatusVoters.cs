@@ -14,7 +14,9 @@ internal static class StatusVoters
     public static bool HasMember(this ClusterStatus status, string node) =>
         status.Voters is not { } voters || voters.Contains(node) || status.Change?.To.Contains(node) == true;
 
-    /// <summary>The node that answers was removed, or has not been added yet.</summary>
+    /// <summary>
+    /// Whether the node that sent this status was removed from the cluster, or has not been added yet.
+    /// </summary>
     public static bool IsOutside(this ClusterStatus status) => status.Removed || !status.HasMember(status.Node);
 
     /// <returns>Such as "The voters are changing from A to A, B, C: filling, 40 %"; null without a change.</returns>

@@ -38,7 +38,7 @@ internal sealed record NodeChange(IReadOnlyList<string> Add, IReadOnlyList<strin
     public string[] VotersAfter(IEnumerable<string> voters) =>
         [.. voters.Union(Add).Except(Remove).Order(StringComparer.Ordinal)];
 
-    /// <summary>Whether the cluster is as this change leaves it.</summary>
+    /// <summary>Whether the cluster status shows this change as complete.</summary>
     public bool IsDoneIn(ClusterStatus status) =>
         status.Change is null && Add.All(status.HasMember) && !Remove.Any(status.HasMember)
         && (Replace is null

@@ -16,7 +16,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     private const string MayContinue =
         "The cluster may still carry out the change: repeat the command to follow it, or see 'kv status'.";
 
-    /// <summary>The shortest time between two lines that differ only in their numbers.</summary>
+    /// <summary>The shortest time between two progress lines that differ only in their numbers.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     /// <summary>How long to wait for a node that was started a moment ago.</summary>

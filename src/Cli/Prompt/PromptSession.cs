@@ -66,7 +66,7 @@ internal sealed class PromptSession(
             : text;
     }
 
-    /// <summary>A line, and the following ones if its JSON continues there.</summary>
+    /// <summary>Reads the next command of a script, which spans several lines if its JSON does.</summary>
     private async Task<string?> ReadScriptAsync(string prompt, CancellationToken cancellation)
     {
         var first = _next ?? await ReadLineAsync(prompt, cancellation);

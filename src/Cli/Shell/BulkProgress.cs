@@ -3,8 +3,8 @@ using Spectre.Console;
 namespace OrleansKv.Cli.Shell;
 
 /// <summary>
-/// A progress bar on a terminal, otherwise a line every few seconds. On standard error, because the data may go to
-/// standard output.
+/// Shows the progress of a bulk command: as a bar on a terminal, otherwise as a line every few seconds. It writes to
+/// standard error, because the data may go to standard output.
 /// </summary>
 /// <param name="total">The total amount of work, in bytes or keys; 0 if unknown.</param>
 internal sealed class BulkProgress(Terminal terminal, string what, long total) : IAsyncDisposable

@@ -23,7 +23,9 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
     /// <summary>Lines read so far.</summary>
     public long Number { get; private set; }
 
-    /// <summary>The end of a sentence about input that is too long to be read at all.</summary>
+    /// <summary>
+    /// Returns the phrase "is longer than N bytes ..." for errors about input that is too long to read.
+    /// </summary>
     public static string TooLong(int maxBytes = MaxBytes) =>
         $"is longer than {maxBytes:N0} bytes, and the limit for a value is {Limits.ValueBytes:N0} bytes";
 

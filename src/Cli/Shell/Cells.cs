@@ -101,7 +101,8 @@ internal static class Ansi
         $"\r\u001b[K{text}\r" + (column > 0 ? $"\u001b[{column}C" : "");
 
     /// <summary>
-    /// Moves to the start of what was one row before a narrower window wrapped it, and clears the rest of the screen.
+    /// Returns the control sequence that moves the cursor up and clears the screen from there. It erases an input line
+    /// that wrapped when the window became narrower.
     /// </summary>
     /// <param name="rows">How many rows the cursor is below that start.</param>
     public static string Rewind(int rows) => (rows > 0 ? $"\u001b[{rows}A" : "") + "\r\u001b[J";

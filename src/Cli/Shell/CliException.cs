@@ -7,7 +7,7 @@ internal sealed class CliException(int code, string message) : Exception(message
 {
     public int Code { get; } = code;
 
-    /// <summary>The revision in place when a condition failed.</summary>
+    /// <summary>The key's current revision, if the error is a failed condition.</summary>
     public long? Revision { get; init; }
 
     /// <inheritdoc cref="WriteResult.Unknown.RetryFailedCondition"/>

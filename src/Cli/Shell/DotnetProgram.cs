@@ -7,7 +7,7 @@ internal static class DotnetProgram
 {
     private static string Extension => OperatingSystem.IsWindows() ? ".exe" : "";
 
-    /// <summary>The first words of the command line that runs an assembly.</summary>
+    /// <summary>Returns the executable and any leading arguments needed to run an assembly.</summary>
     /// <remarks>
     /// The path of this process is of no use: the installed tool is started by a host that runs only kv. The dotnet
     /// command need not be on the PATH, but it is three levels above shared/Microsoft.NETCore.App/VERSION. A

@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Shell;
 
-/// <summary>The codes that scripts rely on; docs/cli.md and --help list the same ones.</summary>
+/// <summary>The exit codes of kv, which scripts rely on. They are also listed in docs/cli.md and --help.</summary>
 internal static class ExitCode
 {
     public const int Ok = 0;

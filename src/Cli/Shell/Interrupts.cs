@@ -25,7 +25,7 @@ internal sealed class Interrupts : IDisposable
         _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, HangUp));
     }
 
-    /// <summary>From now on these signals go to the receiver first.</summary>
+    /// <summary>Passes these signals to a callback from now on, before their usual handling.</summary>
     /// <param name="receiver">Returns false if the signal is to have its usual effect.</param>
     public void Divert(IEnumerable<int> signals, Func<int, bool> receiver)
     {
@@ -36,7 +36,10 @@ internal sealed class Interrupts : IDisposable
                 context => context.Cancel = IsDiverted(context)));
     }
 
-    /// <summary>A scope that an interrupt cancels instead of the whole run; dispose it to end it.</summary>
+    /// <summary>
+    /// Begins a scope in which an interrupt cancels only the returned source, not the whole run. Dispose the source to
+    /// end the scope.
+    /// </summary>
     public CancellationTokenSource Begin()
     {
         lock (_gate) return _inner = CancellationTokenSource.CreateLinkedTokenSource(_outer.Token);

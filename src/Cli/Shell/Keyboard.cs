@@ -28,12 +28,12 @@ internal sealed class Keyboard(Func<ConsoleKeyInfo> read, Func<bool> isPressed) 
             return Console.KeyAvailable;
         });
 
-    /// <summary>More input is waiting, as during a paste: drawing can wait until the end of it.</summary>
+    /// <summary>Whether more keystrokes are waiting, as during a paste, so that redrawing can be postponed.</summary>
     public bool IsPressed => _pending is { IsCompleted: true } || (_pending is null && isPressed());
 
     /// <summary>
-    /// From now on only the program echoes keys. Until the first read the terminal echoes them too, so a key that is
-    /// pressed before it would be shown twice.
+    /// Turns off the terminal's own echo. It otherwise stays on until the first read, so an early keystroke would
+    /// appear twice.
     /// </summary>
     public void StopEcho() => _ = IsPressed; // looking for a key makes the framework set up the terminal
 

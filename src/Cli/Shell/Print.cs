@@ -74,7 +74,7 @@ internal static class Print
         _ => $"{bytes / 1024.0 / 1024 / 1024:0.0} GiB",
     };
 
-    /// <summary>An object as a node sent it, on one line.</summary>
+    /// <summary>Prints JSON from a node's response on one line, otherwise unchanged.</summary>
     public static void Element(TextWriter output, JsonElement element) =>
         output.WriteLine(OneLine(element.GetRawText()));
 
@@ -140,8 +140,9 @@ internal static class Print
     public static string Visible(string text) => Visible(text, lines: false);
 
     /// <summary>
-    /// A key for a screen. Also escapes what would make it look like another one: spaces at its ends, other kinds of
-    /// spaces, and invisible characters except the joiners, which emoji and some scripts need.
+    /// Escapes a key for display, so that it cannot be mistaken for another key. This covers control characters,
+    /// leading, trailing and unusual spaces, and invisible characters except the joiners that emoji and some scripts
+    /// need.
     /// </summary>
     public static string Name(string key) => Escape(key, at => key[at] switch
     {

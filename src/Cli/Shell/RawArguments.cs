@@ -11,12 +11,17 @@ internal static class RawArguments
 {
     private const char Replacement = '\uFFFD';
 
-    /// <summary>The last arguments of this process as bytes, where the system shows them (Linux).</summary>
+    /// <summary>
+    /// Returns this process's last <paramref name="count"/> command-line arguments as bytes, where the system exposes
+    /// them (Linux).
+    /// </summary>
     /// <returns>Null where it does not.</returns>
     public static IReadOnlyList<byte[]>? OfProcess(int count) =>
         Read("/proc/self/cmdline") is { } all && all.Count >= count ? all[^count..] : null;
 
-    /// <summary>The last arguments as bytes, to pass them on to another program.</summary>
+    /// <summary>
+    /// Returns the original bytes of the given trailing command-line arguments, to pass them to another program.
+    /// </summary>
     public static IReadOnlyList<byte[]> Of(string[] last, Func<int, IReadOnlyList<byte[]>?> raw) =>
         (last.Any(a => a.Contains(Replacement)) ? raw(last.Length) : null) ?? [.. last.Select(Encoding.UTF8.GetBytes)];
 

@@ -10,11 +10,11 @@ internal sealed record Terminal
     public required TextWriter Error { get; init; }
     public required TextReader In { get; init; }
 
-    /// <summary>Standard output and input as bytes, for values and for bulk data.</summary>
+    /// <summary>Opens standard output as a byte stream, for values and bulk data.</summary>
     public required Func<Stream> OpenOut { get; init; }
     public required Func<Stream> OpenIn { get; init; }
 
-    /// <summary>Whether a user can be asked.</summary>
+    /// <summary>Whether standard input is a terminal, so that the user can be asked questions.</summary>
     public bool InputIsTerminal { get; init; }
     public bool OutputIsTerminal { get; init; }
     public bool ErrorIsTerminal { get; init; }
@@ -29,7 +29,9 @@ internal sealed record Terminal
 
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
-    /// <summary>The bytes of the last arguments; null where the system does not expose them.</summary>
+    /// <summary>
+    /// Returns the last n command-line arguments as bytes; null where the system does not expose them.
+    /// </summary>
     public Func<int, IReadOnlyList<byte[]>?> RawArguments { get; init; } = Shell.RawArguments.OfProcess;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -93,7 +95,7 @@ internal sealed record Terminal
     public string Paint(string text, int code, bool error = false) =>
         HasColours(error ? ErrorIsTerminal : OutputIsTerminal) ? $"\u001b[{code}m{text}\u001b[0m" : text;
 
-    /// <summary>Ctrl-C is an ordinary key until this is disposed.</summary>
+    /// <summary>Makes Ctrl-C an ordinary keystroke instead of an interrupt, until the result is disposed.</summary>
     public IDisposable KeysAsInput() => new RawKeys(InputIsTerminal);
 
     /// <summary>Reads a line of input; an interrupt does not wait for it.</summary>

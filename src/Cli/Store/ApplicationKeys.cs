@@ -21,7 +21,10 @@ internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
         return [.. names.OrderBy(Applications.PrefixOf, KeyOrder.Instance)];
     }
 
-    /// <summary>Says that the client's application has no keys, and which ones do: it may be a typing error.</summary>
+    /// <summary>
+    /// Builds the message that the client's application has no keys. It lists the existing applications, in case the
+    /// name was mistyped.
+    /// </summary>
     public async Task<string> HasNoKeysAsync(CancellationToken cancellation)
     {
         var said = $"The application {client.Access.Application} has no keys: check its name.";

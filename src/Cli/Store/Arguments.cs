@@ -25,7 +25,9 @@ internal static class Prefix
             : null;
 }
 
-/// <summary>Times to live as over HTTP: 60 or 1.5 seconds, rounded up to whole milliseconds.</summary>
+/// <summary>
+/// Parses a time to live in seconds, such as 60 or 1.5. As in the HTTP API, it is rounded up to whole milliseconds.
+/// </summary>
 internal static class Seconds
 {
     private const string Milliseconds = "0.###";
@@ -47,7 +49,7 @@ internal static class Seconds
     public static string Text(double seconds) => seconds.ToString(Milliseconds, CultureInfo.InvariantCulture);
 }
 
-/// <summary>Keys as users type them.</summary>
+/// <summary>Parses the keys that users type, and reports invalid ones as usage errors.</summary>
 internal static class KeyArgument
 {
     /// <exception cref="CliException">The text is not a key.</exception>

@@ -14,7 +14,9 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     /// <exception cref="CliException">The text contains an unpaired surrogate.</exception>
     public static Content Text(string text) => new(Utf8Text.Encode(text, "The value"), Value.PlainText);
 
-    /// <summary>A file's bytes: as text if they are UTF-8, otherwise as binary.</summary>
+    /// <summary>
+    /// Wraps a file's bytes with a guessed media type: plain text if they are valid UTF-8, otherwise binary.
+    /// </summary>
     public static Content Guess(byte[] bytes) =>
         new(bytes, Utf8.IsValid(bytes) ? Value.PlainText : Value.Binary) { IsFile = true };
 

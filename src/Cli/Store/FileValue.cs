@@ -1,6 +1,6 @@
 namespace OrleansKv.Cli.Store;
 
-/// <summary>Files named in a command; their errors are reported as wrong usage.</summary>
+/// <summary>Accesses the files named in a command, and reports failures as usage errors.</summary>
 internal static class FileValue
 {
     /// <summary>

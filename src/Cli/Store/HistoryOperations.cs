@@ -9,7 +9,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
 {
     private const int Red = 31, Green = 32;
 
-    /// <summary>Characters of a value that a screen shows in the list.</summary>
+    /// <summary>The most characters of a value that a history listing shows on a terminal.</summary>
     private const int Preview = 200;
 
     private static readonly JsonWriterOptions Indented =
@@ -87,7 +87,9 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         report.Warn(context);
     }
 
-    /// <summary>Completes the clear of an application, whose deletes have moved the values into histories.</summary>
+    /// <summary>
+    /// Purges an application's histories after it was cleared, since they still hold the deleted values.
+    /// </summary>
     public async Task PurgeClearedAsync(CancellationToken cancellation)
     {
         try

@@ -8,8 +8,8 @@ internal static class HistoryTimes
         time > now.AddMilliseconds(Limits.ClockLeadMilliseconds);
 
     /// <summary>
-    /// Checks the times that decide what a key held at some instant: from the newest revision down to the first that
-    /// seems to precede it.
+    /// Checks whether a history's timestamps can tell what the key held at an instant. It examines the revisions from
+    /// the newest back to the first one dated before that instant.
     /// </summary>
     /// <returns>Why one of them cannot be trusted; null if all are possible.</returns>
     public static string? WhyUnreliable(KeyHistory history, DateTimeOffset instant, DateTimeOffset now)

@@ -10,8 +10,8 @@ internal static class LineDiff
     private const int Context = 3;
 
     /// <summary>
-    /// Edits in one search, which bounds its table at 8 MiB. The next search starts where that one got furthest, so
-    /// the result may then be longer than necessary.
+    /// The most edits that one search considers, which bounds its table at 8 MiB. Another search continues from the
+    /// furthest point reached, so the diff may then be longer than necessary.
     /// </summary>
     private const int MaxEdits = 2048;
 
@@ -31,7 +31,10 @@ internal static class LineDiff
         return all.Exists(IsChange) ? NearChanges([.. all]) : [];
     }
 
-    /// <summary>The places of the unchanged lines. A line that only one text has is left out of the search.</summary>
+    /// <summary>
+    /// Returns the indexes of each unchanged line in both texts. Lines that occur in only one text are left out of the
+    /// search.
+    /// </summary>
     private static IEnumerable<(int Before, int After)> CommonLines(string[] before, string[] after)
     {
         var (left, right) = (SharedPlaces(before, [.. after]), SharedPlaces(after, [.. before]));

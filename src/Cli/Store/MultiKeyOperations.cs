@@ -17,7 +17,7 @@ internal sealed class MultiKeyOperations(CommandContext context)
             command.Pairs, pair => new BatchOperation.Set(KeyArgument.Parse(pair.Key).Text, pair.Value.ToValue()),
             PrintSet, servers, cancellation);
 
-    /// <summary>Prints every result.</summary>
+    /// <summary>Sends an operation for each item, in batches, and prints every result.</summary>
     /// <exception cref="CliException">One failed; it has the exit code of the first that did.</exception>
     private async Task RunAsync<T>(
         IReadOnlyList<T> items, Func<T, BatchOperation> operation,

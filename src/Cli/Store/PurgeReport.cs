@@ -2,13 +2,15 @@ using System.Text.Json;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>What the steps of a purge have removed, and what they have not covered.</summary>
+/// <summary>
+/// The totals of a history purge: how many keys were purged, and which nodes and applications were missed.
+/// </summary>
 internal sealed class PurgeReport
 {
     private readonly SortedSet<string> _unreached = new(StringComparer.Ordinal);
     private string[] _applications = [];
 
-    /// <summary>How many keys had earlier revisions.</summary>
+    /// <summary>The number of keys whose earlier revisions were purged.</summary>
     public long Keys { get; private set; }
 
     public void Add(JsonElement step)

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace OrleansKv.Cli.Store;
 
-/// <summary>A command that deletes a value and then prints it: in between, kv has the only copy.</summary>
+/// <summary>
+/// Guards against losing a value that a command deletes and then prints. Between those steps, kv has the only copy.
+/// </summary>
 /// <remarks>A value that cannot be printed is not put back: after "| head -1", a job would be taken twice.</remarks>
 internal sealed class Removal(CommandContext context)
 {
@@ -18,7 +20,10 @@ internal sealed class Removal(CommandContext context)
         return await delete(late.Token);
     }
 
-    /// <summary>Runs <paramref name="print"/>; if that fails, the entry goes to standard error.</summary>
+    /// <summary>
+    /// Prints a deleted value with <paramref name="print"/>. If that fails, writes the entry to standard error so that
+    /// it is not lost.
+    /// </summary>
     /// <param name="isCertain">False if the delete may not have taken effect.</param>
     public void Show(string key, Value value, Action print, bool isCertain = true)
     {

@@ -39,7 +39,9 @@ internal abstract record RevertTarget
     }
 }
 
-/// <summary>What the policies guarantee for the changes of a key, or of a whole prefix, since some time.</summary>
+/// <summary>
+/// Whether the history policies guarantee a complete record of a key or prefix since a given time, and if not, why.
+/// </summary>
 /// <param name="Unrecorded">Why changes since then may not have been recorded; null if all were.</param>
 /// <param name="Traceless">Why a deletion since then may have left no history; null if every deletion left one.</param>
 internal sealed record PolicyCoverage(string? Unrecorded, string? Traceless)

@@ -101,7 +101,10 @@ internal sealed class SingleKeyOperations(CommandContext context)
         context.Out.WriteLine(context.Json ? "{\"cleared\":true}" : "cleared");
     }
 
-    /// <summary>Looks for a difference that is easy to miss between a value and a condition on it.</summary>
+    /// <summary>
+    /// Returns a hint if a value condition failed because of a difference that is easy to miss, such as a trailing line
+    /// break.
+    /// </summary>
     /// <returns>Empty if there is none, or no node answers in time.</returns>
     private async Task<string> HintAsync(
         string key, Condition failed, ServerChoice servers, CancellationToken cancellation)

@@ -6,7 +6,7 @@ namespace OrleansKv.Cli.Store;
 /// <summary>A command on the store, from the prompt or from a command line.</summary>
 internal abstract record StoreCommand
 {
-    /// <summary>Any operation of <see cref="OperationTable"/>.</summary>
+    /// <summary>A command that changes one key, with any operation of <see cref="OperationTable"/>.</summary>
     /// <param name="Raw">A value that it returns is written unchanged, without a trailing newline.</param>
     public sealed record Write(string Key, Change Change, bool Raw = false) : StoreCommand
     {
@@ -66,7 +66,7 @@ internal abstract record StoreCommand
     public sealed record Watch(
         string Prefix, bool Values = true, bool Snapshot = false, int? Count = null) : StoreCommand
     {
-        /// <summary>Show every kept revision, and the gaps.</summary>
+        /// <summary>Whether the watch shows every revision that a history keeps, and reports missing ones.</summary>
         public bool WithHistory { get; init; }
 
         /// <inheritdoc cref="WatchQuery.SkipRenewals"/>
@@ -99,7 +99,10 @@ internal abstract record StoreCommand
     public sealed record Clear : StoreCommand;
 }
 
-/// <summary>A condition with an argument, as an option of a command and as a word at the prompt.</summary>
+/// <summary>
+/// Defines a write condition that takes an argument, with its command-line option (--if-revision) and its keyword at
+/// the prompt (REV).
+/// </summary>
 /// <param name="Argument">
 /// The argument's name in the help. One named "value" is read like the value of 'kv set', so it may be an @file.
 /// </param>

@@ -7,7 +7,9 @@ internal sealed record CommandContext(StoreClient Client, Terminal Terminal, boo
 {
     public TextWriter Out => Terminal.Out;
 
-    /// <summary>The command was given at the prompt, which has words in place of options.</summary>
+    /// <summary>
+    /// Whether the command was typed at the prompt, which uses keywords instead of command-line options.
+    /// </summary>
     public bool IsPrompt { get; init; }
 
     /// <returns>A successful answer.</returns>
@@ -28,7 +30,7 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
 {
     private readonly CommandContext _context = new(client, terminal, json) { IsPrompt = isPrompt };
 
-    /// <summary>Listings pause after each screen, for a user at a terminal.</summary>
+    /// <summary>Whether listings pause after each screen, for a user at a terminal.</summary>
     public bool Pages { get; init; }
 
     /// <exception cref="CliException">The command did not succeed.</exception>

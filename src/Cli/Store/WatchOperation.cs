@@ -6,8 +6,8 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Cli.Store;
 
 /// <summary>
-/// WATCH: resumes at another server when one is lost, after the last event that was shown. Ends when it is
-/// interrupted or has shown as many changes as were requested.
+/// Runs WATCH, which prints changes until it is interrupted or has shown the requested number. If a server is lost, the
+/// watch resumes at another one after the last event shown.
 /// </summary>
 internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool json)
 {

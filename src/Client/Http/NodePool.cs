@@ -22,7 +22,9 @@ internal sealed class NodePool : IDisposable
     /// <summary>Discovers the cluster's nodes. Null if the client uses only the configured addresses.</summary>
     private readonly NodeDirectory? _directory;
 
-    /// <summary>Null if a handler of the user gets only the requests of the user's calls.</summary>
+    /// <summary>
+    /// Detects slow and silent servers. Null if the user's own HTTP handler should get no background requests.
+    /// </summary>
     private readonly ServerProbes? _probes;
 
     private volatile Server[] _servers;

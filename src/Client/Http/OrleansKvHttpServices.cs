@@ -101,8 +101,8 @@ public static class OrleansKvHttpServices
 }
 
 /// <summary>
-/// The options that can be set in a configuration. A class of its own, because the generated binder, which programs
-/// compiled ahead of time need, cannot skip a property.
+/// The HTTP client options that can be read from configuration. They need their own class because the generated binder,
+/// which ahead-of-time compilation requires, cannot skip a property.
 /// </summary>
 internal sealed class HttpSettings
 {

@@ -23,7 +23,7 @@ internal sealed class KeySignal : IDisposable
     {
         None = 0,
 
-        /// <summary>The key has changed, or may have before the watch began.</summary>
+        /// <summary>The key has changed, or may have changed before the watch began.</summary>
         Changed = 1,
         Removed = 2,
         Cleared = 4,

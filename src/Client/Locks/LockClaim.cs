@@ -14,7 +14,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// <summary>The pause after a request that failed.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>After this time a release gives up, and the lock expires instead.</summary>
+    /// <summary>How long to keep trying to release the lock before leaving it to expire.</summary>
     private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -38,7 +38,9 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     /// </summary>
     public static Func<string, TimeProvider, TimeProvider>? WrapClock { get; set; }
 
-    /// <summary>The clock of this claim and of its lease. It is first read before the first request.</summary>
+    /// <summary>
+    /// The clock for this lock attempt and the resulting lease. It is initialized before the first request is sent.
+    /// </summary>
     public TimeProvider Time => field ??= WrapClock?.Invoke(_id, options.TimeProvider) ?? options.TimeProvider;
 
     public long Token { get; private set; }

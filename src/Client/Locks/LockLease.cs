@@ -79,10 +79,12 @@ public sealed class LockLease : IAsyncDisposable
     /// <summary>Called after each renewal.</summary>
     internal Action? Renewed { get; set; }
 
-    /// <summary>The lease has ended, and not because its holder released it.</summary>
+    /// <summary>Whether the lease ended without its holder releasing it.</summary>
     internal bool WasLost => Lost.IsCancellationRequested && !_wasReleased;
 
-    /// <summary>The lease was lost because its key was deleted or replaced, not because its time ran out.</summary>
+    /// <summary>
+    /// Whether the lease was lost because its key was deleted or replaced, rather than because its time ran out.
+    /// </summary>
     internal bool WasRemoved { get; private set; }
 
     /// <summary>Why the store refuses the renewals, such as a revoked token; null if it does not.</summary>

@@ -40,7 +40,10 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     private readonly TimeProvider _time = options.TimeProvider;
     private readonly TimeSpan _placeLife = options.TimeToLive < LongestPlace ? options.TimeToLive : LongestPlace;
 
-    /// <summary>The last write. It is never canceled: it could otherwise take effect after the cleanup.</summary>
+    /// <summary>
+    /// This waiter's most recent write to the store. Writes are never canceled, because a canceled one could still take
+    /// effect after the cleanup.
+    /// </summary>
     private Task _writing = Task.CompletedTask;
     private string? _place;
     private long? _placedAt;

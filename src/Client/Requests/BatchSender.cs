@@ -48,7 +48,7 @@ internal sealed class BatchSender(Func<KvRequest, Task<RetryResult<KvReply>>> se
         }
     }
 
-    /// <summary>Turns the answer to one operation into that of a batch with this one result.</summary>
+    /// <summary>Converts the response to a single operation into a batch response with one result.</summary>
     private static RetryResult<KvReply> AsBatch(RetryResult<KvReply> alone)
     {
         if (alone is not RetryResult<KvReply>.Answered(var reply, _)) return alone;

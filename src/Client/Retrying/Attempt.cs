@@ -71,7 +71,7 @@ internal enum FailureCause
     /// <summary>The lookup of the host name is still running.</summary>
     SlowDns,
 
-    /// <summary>The node was passed over, because the cluster calls it slow.</summary>
+    /// <summary>The node was skipped, because the cluster reports it as slow.</summary>
     SlowNode,
 }
 

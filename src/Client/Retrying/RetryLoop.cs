@@ -17,7 +17,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     private readonly SuspectedTargets<TTarget> _suspected = new(time);
 
-    /// <summary>"http" or "orleans", for spans and metrics; null: nothing is measured.</summary>
+    /// <summary>The transport's name in spans and metrics, "http" or "orleans"; null turns telemetry off.</summary>
     public string? Transport { get; init; }
 
     /// <summary>Called after a final answer, with the list of targets and the one that answered.</summary>
@@ -29,7 +29,10 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>Returns a task that completes when a new target is discovered, which ends the pause early.</summary>
     public Func<Task>? Found { get; init; }
 
-    /// <summary>Says which targets to try last; null: only those that have just failed.</summary>
+    /// <summary>
+    /// Returns a target's health, so that unhealthy targets are tried last. If null, only recent failures affect the
+    /// order.
+    /// </summary>
     public Func<TTarget, TargetHealth>? Health { get; init; }
 
     public RetryPolicy Policy => policy;
@@ -108,7 +111,10 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>
         Health is null || targets.Count == 1 ? _suspected.Order(targets) : HealthiestFirst(targets, Health);
 
-    /// <summary>Chooses each target when its turn comes: the wait for one node may reveal that others hang.</summary>
+    /// <summary>
+    /// Yields the targets, healthiest first. Health is checked again before each, because waiting for one node may
+    /// reveal that others hang.
+    /// </summary>
     private IEnumerable<TTarget> HealthiestFirst(IReadOnlyList<TTarget> targets, Func<TTarget, TargetHealth> health)
     {
         while (targets.Count > 0)
@@ -170,8 +176,8 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 }
 
 /// <summary>
-/// Nodes that failed a moment ago are tried last, so that a dead or hung node costs one wait, not one for each
-/// operation.
+/// Remembers the nodes that have just failed, so that they are tried last. A dead or hung node then delays one
+/// operation instead of every one.
 /// </summary>
 internal sealed class SuspectedTargets<TTarget>(TimeProvider time) where TTarget : notnull
 {

@@ -15,7 +15,7 @@ internal abstract record RetryResult<TReply>
         _ => "unknown",
     };
 
-    /// <summary>The result of a change that has no answer.</summary>
+    /// <summary>The write result to report if no node gave a final answer: not applied, or unknown.</summary>
     public WriteResult Unanswered => this is Unavailable
         ? new WriteResult.NotApplied(WhyNot)
         : new WriteResult.Unknown(WhyNot) { RetryFailedCondition = this is Unknown { RetryFailedCondition: true } };

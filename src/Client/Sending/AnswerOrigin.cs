@@ -191,7 +191,10 @@ internal static partial class ForeignAnswer
     /// <summary>How many bytes at the start of a response are searched for an HTML title.</summary>
     private const int Searched = 16 * 1024;
 
-    /// <summary>Names the address and what was answered there; a redirect with its target.</summary>
+    /// <summary>
+    /// Builds an error message with the server's address and a summary of its response, including the target of a
+    /// redirect.
+    /// </summary>
     public static string Describe(KvReply reply) =>
         reply.Status == 404 && Ascii.Equals(reply.Body.Span, ReplicaPort.Answer)
             ? $"{reply.Server.Address} is the replica port of a node, and a client needs its HTTP port (for a store "

@@ -10,12 +10,14 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class Attempts : IDisposable
 {
-    /// <summary>The reason of an attempt that was ended before its time limit.</summary>
+    /// <summary>
+    /// The failure message for an attempt that was abandoned before its timeout, because its node seems to be down.
+    /// </summary>
     public const string GivenUp = "no answer, although other nodes answer";
 
     private static readonly TimeSpan ProxyPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often an attempt without an answer asks whether its node is lost.</summary>
+    /// <summary>How often a pending request checks whether its node is known to be down.</summary>
     public static readonly TimeSpan SilenceCheck = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
@@ -86,7 +88,9 @@ internal sealed class Attempts : IDisposable
         }
     }
 
-    /// <summary>Returns an answer whose body has not arrived yet; the time limit applies to its headers only.</summary>
+    /// <summary>
+    /// Sends a request, and returns the response as soon as its headers arrive. The time limit does not cover the body.
+    /// </summary>
     /// <exception cref="HttpRequestException">There was no answer.</exception>
     public Task<HttpResponseMessage> OpenAsync(
         Server server, KvRequest request, CancellationToken cancellation) =>

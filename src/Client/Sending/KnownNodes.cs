@@ -14,7 +14,7 @@ internal sealed record KnownNodes(
     private readonly NodeId[] _owners =
         [.. (Status?.Owners ?? []).Where(name => NodeId.TryParse(name, out _)).Select(NodeId.Parse)];
 
-    /// <summary>The server that has sent the status.</summary>
+    /// <summary>The server that supplied the cluster status.</summary>
     public Server? Source { get; init; }
 
     /// <summary>

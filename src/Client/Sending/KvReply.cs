@@ -8,7 +8,7 @@ internal sealed record KvReply(
 {
     public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <summary>Whether it has a header that only nodes send.</summary>
+    /// <summary>Whether the response has a header that only OrleansKv nodes send.</summary>
     public bool IsMarked { get; init; }
 
     /// <summary>When the node received the request, which retries send back; null if it did not say.</summary>

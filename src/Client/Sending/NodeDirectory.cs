@@ -27,7 +27,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long one server is asked alone. Several nodes may hang, and their waits must not add up.</summary>
+    /// <summary>
+    /// How long to wait for one server's status before also asking the next, so that the timeouts of hung nodes do not
+    /// add up.
+    /// </summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The longest pause between two probes of an address that this client cannot reach.</summary>

@@ -12,19 +12,23 @@ namespace OrleansKv.Client;
 /// </remarks>
 internal sealed class ServerProbes(Attempts attempts)
 {
-    /// <summary>The number of servers beyond which all are forgotten. In containers, addresses keep changing.</summary>
+    /// <summary>
+    /// The most servers to track before all probe results are discarded. In containers, addresses keep changing.
+    /// </summary>
     private const int MaxServers = 256;
 
     /// <summary>How long one server is probed alone before the others are probed as well.</summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How much later than another server a server may answer before it counts as silent.</summary>
+    /// <summary>
+    /// How long a probe may stay unanswered after another server has answered, before its server counts as silent.
+    /// </summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromMilliseconds(800);
 
     /// <summary>The shortest pause between two probes of a server, however many calls wait for it.</summary>
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How often a client that is in use refreshes its verdicts.</summary>
+    /// <summary>How often an active client checks again which servers are slow or silent.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the result of a probe is trusted.</summary>
@@ -43,13 +47,18 @@ internal sealed class ServerProbes(Attempts attempts)
     private IReadOnlyList<SlowNode> _slowNodes = [];
     private long _refreshedAt = attempts.Time.GetTimestamp();
 
-    /// <summary>Whether the owner polls the status itself, and passes it to <see cref="Note"/>.</summary>
+    /// <summary>
+    /// Whether the client polls the cluster status elsewhere and passes it to <see cref="Note"/>, so that this class
+    /// need not poll.
+    /// </summary>
     public bool IsGivenStatuses { get; init; }
 
-    /// <summary>Called while a server is late or slow, so that the owner can look for more servers.</summary>
+    /// <summary>
+    /// A callback that looks for more servers. Called while a server is slow, or its answer is overdue.
+    /// </summary>
     public Action? SearchServers { get; init; }
 
-    /// <summary>Takes the slow nodes from a status that this server has sent.</summary>
+    /// <summary>Updates the list of slow nodes from a status that a server has sent.</summary>
     public void Note(Server source, StatusDigest status)
     {
         lock (_states)
@@ -99,7 +108,10 @@ internal sealed class ServerProbes(Attempts attempts)
         return HealthOf(server) == TargetHealth.Silent && servers.Any(IsServing);
     }
 
-    /// <summary>Keeps the verdicts current, in the background. Called whenever the client is used.</summary>
+    /// <summary>
+    /// Starts background probes if the servers' health has not been checked recently. Called whenever the client is
+    /// used.
+    /// </summary>
     public void Refresh(IReadOnlyList<Server> servers)
     {
         if (servers.Count < 2 || AgeOf(Volatile.Read(ref _refreshedAt)) < Period) return;
@@ -249,7 +261,9 @@ internal sealed class ServerProbes(Attempts attempts)
         /// <summary>When the first of the unanswered probes began; null if there is none.</summary>
         public long? UnansweredSince { get; set; }
 
-        /// <summary>When another server first answered after that; null if none has.</summary>
+        /// <summary>
+        /// When another server first answered while this server's probe was unanswered; null if none has.
+        /// </summary>
         public long? OvertakenAt { get; set; }
     }
 }

@@ -15,7 +15,7 @@ internal sealed class TokenFileHandler(
     /// </summary>
     private const int MaxSends = 3;
 
-    /// <summary>The file is read at most this often, unless a token is refused.</summary>
+    /// <summary>The shortest time between two reads of the token file, unless a token is refused.</summary>
     private static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>

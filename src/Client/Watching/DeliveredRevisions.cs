@@ -26,7 +26,7 @@ internal sealed class DeliveredRevisions
         return true;
     }
 
-    /// <summary>Records an event.</summary>
+    /// <summary>Records the revision of a watch event, and returns whether the event should be delivered.</summary>
     /// <returns>False if it must be left out, because this revision or a later one was delivered before.</returns>
     public bool IsNew(StoreEvent e)
     {

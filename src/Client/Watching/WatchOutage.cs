@@ -1,8 +1,8 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Decides when to say why a watch cannot connect. A watch retries forever, so without that an outage looks like a
-/// store in which nothing changes.
+/// Decides when to report that a watch cannot connect. A watch retries forever, so an unreported outage would look like
+/// a store in which nothing changes.
 /// </summary>
 internal sealed class WatchOutage
 {

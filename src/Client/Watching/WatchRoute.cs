@@ -9,7 +9,9 @@ internal sealed class WatchRoute(ServerProbes probes, Func<IReadOnlyList<Server>
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a watch does not move to a server that has failed it, whatever that server's status.</summary>
+    /// <summary>
+    /// How long a watch avoids moving to a server where it has failed, even if that server seems healthy.
+    /// </summary>
     private static readonly TimeSpan FailureMemory = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<Server, long> _failedAt = new();

@@ -14,7 +14,7 @@ internal sealed record IncomingWrite(string[] Keys, string? Id, bool IsRetry, Re
 /// <param name="Answered">The keys that count for LoseAnswers: over HTTP, all keys of a successful request.</param>
 internal sealed record ServedWrite(string[] Changed, string[] Answered);
 
-/// <summary>What the client of a write gets.</summary>
+/// <summary>The response that a client gets to its write, depending on the injected faults.</summary>
 internal enum Delivery
 {
     /// <summary>The answer of the node.</summary>
@@ -23,6 +23,6 @@ internal enum Delivery
     /// <summary>No answer, so a .NET client retries.</summary>
     Nothing,
 
-    /// <summary>An error for a retry, after which a .NET client gives up with an unknown outcome.</summary>
+    /// <summary>An error in response to a retry, which makes a .NET client give up with an unknown outcome.</summary>
     Refusal,
 }

@@ -21,7 +21,9 @@ internal sealed class LeaseClock(TimeProvider holder) : TimeProvider
         return timer;
     }
 
-    /// <summary>Fires the timers that become due before it returns, and brings the others forward.</summary>
+    /// <summary>
+    /// Moves this clock ahead. Timers that become due fire before the call returns, and the others are rescheduled.
+    /// </summary>
     public void Advance(TimeSpan time)
     {
         Interlocked.Add(ref _skipped, UnitsOf(time));

@@ -8,7 +8,10 @@ using OrleansKv.TestingHost.Faults;
 
 namespace OrleansKv.TestingHost.Nodes;
 
-/// <summary>Carries out the faults and repairs of three nodes in turn, and waits until each has settled.</summary>
+/// <summary>
+/// Manages the three nodes of a test cluster. It applies faults and repairs one at a time, and waits for the nodes to
+/// settle after each.
+/// </summary>
 internal sealed class NodeGroup : IAsyncDisposable
 {
     private const int Count = 3;

@@ -103,7 +103,10 @@ internal sealed class TestNode(
 
     private InvalidOperationException NotRunning() => new($"The node {id} is not running: call RestartAsync first.");
 
-    /// <summary>The clock of one start of the node: its own timestamps, and the cluster's time of day.</summary>
+    /// <summary>
+    /// The clock of a test node from one start until it stops. It has its own timestamps, and shares the cluster's time
+    /// of day.
+    /// </summary>
     private sealed class LifeClock(TimeProvider time, ClusterClock cluster) : TimeProvider
     {
         private long _skipped;

@@ -18,7 +18,7 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
     private readonly List<SiloAddress> _ended = [];
     private readonly TestCluster _cluster = NewCluster();
 
-    /// <summary>Runs after the usual configuration of a silo.</summary>
+    /// <summary>A callback that customizes each silo after its default configuration.</summary>
     public Action<TestNode, ISiloBuilder>? Configure { get; set; }
 
     int IStoreSilos.Version => 0;
@@ -48,7 +48,9 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
             $"the silo of {node.Id} to end", isOrderly ? _cluster.StopSiloAsync(silo) : _cluster.KillSiloAsync(silo));
     }
 
-    /// <summary>Evicts the silos that have ended, and has these nodes read the table.</summary>
+    /// <summary>
+    /// Declares the stopped and killed silos dead, and waits until the given nodes have read the new membership table.
+    /// </summary>
     public async Task UpdateMembershipAsync(IEnumerable<TestNode> nodes)
     {
         foreach (var silo in _ended) await _table.DeclareDeadAsync(silo);

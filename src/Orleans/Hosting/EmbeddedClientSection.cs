@@ -14,7 +14,7 @@ namespace OrleansKv.Providers;
 /// </summary>
 internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
 {
-    /// <summary>The value of "ProviderType".</summary>
+    /// <summary>The "ProviderType" that selects the embedded store in Orleans' configuration.</summary>
     public const string Type = "OrleansKvEmbedded";
 
     /// <summary>

@@ -18,7 +18,7 @@ namespace OrleansKv.Providers;
 /// <summary>Reads the options of a provider from its section below "Orleans" in the configuration.</summary>
 internal static class ProviderSections
 {
-    /// <summary>The value of "ProviderType".</summary>
+    /// <summary>The "ProviderType" that selects OrleansKv's providers in Orleans' configuration.</summary>
     public const string Type = "OrleansKv";
 
     private static readonly string[] Names =

@@ -52,7 +52,7 @@ internal static class SiloServices
         services.AddSingleton<SiloLifecycleSubject, ProviderLifecycle>();
     }
 
-    /// <summary>Resolves the check against two storages using the same key.</summary>
+    /// <summary>Returns the service that detects when two grain storages use the same key.</summary>
     /// <returns>Null if the silo has only one storage, so that no two can clash.</returns>
     public static StateClaims? ClaimsOfStorages(this IServiceProvider services) =>
         services.GetServices<Storage>().DistinctBy(storage => storage.Store(services)).Skip(1).Any()

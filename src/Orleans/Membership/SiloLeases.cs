@@ -38,7 +38,9 @@ internal sealed class SiloLeases(
     /// </summary>
     private static readonly WriteOptions Renewed = Lease with { Deadline = 1.5 * Renewal };
 
-    /// <summary>After an outage of the store all leases have expired: live silos get this long to renew.</summary>
+    /// <summary>
+    /// How long live silos get to renew an expired lease. After an outage of the store, all leases have expired.
+    /// </summary>
     public static readonly TimeSpan Grace = 1.5 * Renewal;
 
     /// <summary>

@@ -67,8 +67,9 @@ internal sealed class SiloMembershipTable(
     }
 
     /// <summary>
-    /// Hides the dead silos at this address that started by a later clock, until this silo has its row. Orleans would
-    /// take them for its successors and end the process, at every start until the clock had caught up.
+    /// Hides dead silos that had this silo's address and a later start time, as after the clock was set back, until
+    /// this silo has its own row. Orleans would take them for successors and end the process, at every start until the
+    /// clock had caught up.
     /// </summary>
     private MembershipTableData WithoutFalseSuccessors(MembershipTableData table)
     {

@@ -27,6 +27,6 @@ internal sealed record ProviderRole(string Name, Func<IServiceProvider, object?>
     /// </summary>
     public bool IsChosen { get; init; } = true;
 
-    /// <summary>Whether other clusters of the service work on the same keys.</summary>
+    /// <summary>Whether this provider's keys are shared by all clusters with the same service id.</summary>
     public bool IsShared { get; init; } = true;
 }

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>What is wrong with a running silo. Each warning is logged once, and stored while it lasts.</summary>
+/// <summary>
+/// Reports the problems of a running silo. Each warning is logged once, and stored while the problem lasts.
+/// </summary>
 internal sealed class SiloWarnings(NoticeBoard board, ILogger<SiloWarnings> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {

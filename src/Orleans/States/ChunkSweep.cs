@@ -20,7 +20,8 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
     private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The shortest pause of a sweep: longer than a live writer's renewal interval plus the deadline of a chunk.
+    /// The shortest pause between sweeps. It exceeds a live writer's renewal interval plus the deadline for writing a
+    /// chunk.
     /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
 

@@ -6,8 +6,8 @@ using OrleansKv.Providers.Notices;
 namespace OrleansKv.Providers.States;
 
 /// <summary>
-/// Lets a silo start while a former storage is down. Orleans' providers connect in a stage of the silo's lifecycle, and
-/// fail its start if they cannot. So their steps are wrapped: one that fails is repeated in the background.
+/// Lets a silo start while the storage that it is migrating from is down. Orleans' providers connect during startup,
+/// and fail it if they cannot. So their startup steps are wrapped, and a failed step is retried in the background.
 /// </summary>
 internal sealed class FormerStarts(IServiceProvider services)
 {

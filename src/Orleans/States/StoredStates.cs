@@ -27,7 +27,8 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         WriteOptions.IfAbsent with { TimeToLive = StateHead.PlaceholderLife };
 
     /// <summary>
-    /// How often a long write touches its record, so that <see cref="ChunkSweep"/> does not consider it abandoned.
+    /// How often the writer of a large state renews the record of its chunks, so that <see cref="ChunkSweep"/> does not
+    /// consider them abandoned.
     /// </summary>
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(5);
 

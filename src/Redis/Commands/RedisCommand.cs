@@ -81,14 +81,14 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     /// </summary>
     public bool OnlyDeclaresKeys { get; init; }
 
-    /// <summary>A command that reads its first argument, a key.</summary>
+    /// <summary>Defines a read-only command whose first argument is its key.</summary>
     public static RedisCommand View(string name, int arity, Func<RedisCall, KeyStep> step) =>
         new(name, arity, Role.Read, KeyPlaces.First) { Step = (call, _) => step(call) };
 
     public static RedisCommand View(string name, int arity, Func<RedisCall, KeyDraft, RespReply> handler) =>
         View(name, arity, call => new(key => handler(call, key)));
 
-    /// <summary>A command that may change its first argument, a key.</summary>
+    /// <summary>Defines a command that may change the key named by its first argument.</summary>
     public static RedisCommand Edit(string name, int arity, Func<RedisCall, KeyStep> step) =>
         View(name, arity, step) with { Role = Role.Write };
 
@@ -122,7 +122,7 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
         Func<List<RespReply>, RespReply> combine) =>
         new(name, arity, role, KeyPlaces.All) { Step = step, Combine = combine };
 
-    /// <summary>A command without keys that does not wait for anything.</summary>
+    /// <summary>Defines a command that has no keys and replies synchronously.</summary>
     public static RedisCommand Plain(string name, int arity, Func<RedisCall, RespReply> run) =>
         View(name, arity, KeyPlaces.None, (call, _) => run(call));
 

@@ -26,7 +26,8 @@ internal sealed class RespException(string problem) : Exception($"ERR Protocol e
 internal sealed class RespParser(int longestArgument, int longestRequest)
 {
     /// <summary>
-    /// This limit and the next three are those of Redis. As there, exceeding one closes the connection.
+    /// The longest request line, in bytes. This limit and the next three match those of Redis, and exceeding one closes
+    /// the connection.
     /// </summary>
     private const int LongestLine = 64 * 1024;
     private const int LongestBulk = 512 * 1024 * 1024;

@@ -57,7 +57,7 @@ internal sealed class RespReply
 
     public long Number { get; private init; }
 
-    /// <summary>The memory that it holds until it is sent, in bytes.</summary>
+    /// <summary>The bytes of memory that this reply occupies until it is sent.</summary>
     public long Size { get; }
 
     public static implicit operator RespReply(long number) => new(RespType.Integer) { Number = number };
@@ -72,7 +72,7 @@ internal sealed class RespReply
     public static RespReply Error(string text, ErrorKind kind = ErrorKind.Final, string? refused = null) =>
         new(RespType.Error, OneLine(Encoding.UTF8.GetBytes(text))) { ErrorKind = kind, Refused = refused };
 
-    /// <summary>A status or an error that a script has made.</summary>
+    /// <summary>Creates a one-line status or error reply from text that a script supplied.</summary>
     public static RespReply Line(RespType type, byte[] text) => new(type, OneLine(text));
 
     public static RespReply Boolean(bool isTrue) => new(RespType.Boolean) { Number = isTrue ? 1 : 0 };

@@ -9,7 +9,9 @@ internal enum TopicKind
     Channel,
     Pattern,
 
-    /// <summary>A channel of SPUBLISH: a name space of its own, which no pattern matches.</summary>
+    /// <summary>
+    /// A sharded channel, as used by SPUBLISH. These have their own namespace, which no pattern matches.
+    /// </summary>
     Shard,
 }
 

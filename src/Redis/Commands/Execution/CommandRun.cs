@@ -9,8 +9,9 @@ namespace OrleansKv.Redis.Commands;
 internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
 {
     /// <summary>
-    /// The most written keys for which a pipeline waits out a conflict, to commit with other transactions. With more
-    /// keys, nearly all such groups would conflict, and running the commands one by one is faster.
+    /// The most keys that a pipeline may write and still wait, after a conflict, to commit together with the other
+    /// transactions. With more keys, nearly all such groups would conflict, and running the commands one by one is
+    /// faster.
     /// </summary>
     private const int FewKeys = 4;
 

@@ -17,7 +17,10 @@ internal sealed class DraftScope(Dictionary<Key, KeyDraft> drafts, ScriptLimits 
 
     public KeyDraft this[Key key] => drafts[key];
 
-    /// <summary>Runs an edit of these drafts, and undoes all of it if it throws.</summary>
+    /// <summary>
+    /// Runs an edit on the uncommitted copies of these keys. If the edit throws, its changes and pending messages are
+    /// discarded.
+    /// </summary>
     public T AllOrNothing<T>(KeyDraft[] keys, Func<T> edit)
     {
         var (checkpoints, published) = (keys.Distinct().Select(key => key.Checkpoint()).ToArray(), Publications.Count);

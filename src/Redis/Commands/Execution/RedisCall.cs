@@ -42,7 +42,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// </summary>
     public Caller Caller => _caller!;
 
-    /// <summary>Whether it may change keys.</summary>
+    /// <summary>Whether the command may change keys.</summary>
     public bool Writes { get; private set; } = command.Role > Role.Read;
 
     /// <summary>The queued commands, if this call is an EXEC.</summary>
@@ -73,7 +73,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
 
     public string WholeText(int index) => Encoding.Latin1.GetString(arguments[index]);
 
-    /// <summary>An option or a subcommand, in capitals.</summary>
+    /// <summary>
+    /// Returns an argument in uppercase, to match it as an option or subcommand; empty if it is not ASCII.
+    /// </summary>
     public string Word(int index) => Ascii.IsValid(arguments[index]) ? Text(index).ToUpperInvariant() : "";
 
     public long Integer(int index, string? error = null) => RespParser.TryInteger(arguments[index], out var number)

@@ -43,7 +43,7 @@ internal sealed class GlobPattern(byte[] pattern, MatchBudget? budget = null)
         }
     }
 
-    /// <summary>Whether it can match a text that begins with this one.</summary>
+    /// <summary>Whether the pattern could match some text with the given prefix.</summary>
     public bool MayMatchAfter(string beginning)
     {
         var at = 0;

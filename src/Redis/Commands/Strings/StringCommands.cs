@@ -34,7 +34,9 @@ internal static class StringCommands
         }),
     ];
 
-    /// <summary>Adds in decimal, to 17 places: like Redis, it gives 0.3 for 0.1 and 0.2.</summary>
+    /// <summary>
+    /// Adds two numbers given as text, in decimal arithmetic with 17 places, so that 0.1 + 0.2 is 0.3 as in Redis.
+    /// </summary>
     /// <param name="current">Null counts as 0.</param>
     public static byte[] Sum(byte[]? current, byte[] by)
     {

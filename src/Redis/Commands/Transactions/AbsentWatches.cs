@@ -62,7 +62,7 @@ internal static class AbsentWatches
         return versions;
     }
 
-    /// <summary>A connection as it was before the flush.</summary>
+    /// <summary>A snapshot of a connection's watched keys and activity, taken before a database flush.</summary>
     private sealed record Watcher(RedisSession Session, long? IdleMark, ImmutableDictionary<Key, WatchedKey> Watched)
     {
         public IEnumerable<Key> Absent => Watched.Where(key => key.Value.IsAbsent).Select(key => key.Key);

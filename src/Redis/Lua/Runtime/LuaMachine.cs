@@ -11,7 +11,10 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     /// <summary>The steps charged for a caught error, which reflect the cost of a .NET exception.</summary>
     private const int ErrorSteps = 2000;
 
-    /// <summary>For each call, the line of its caller, and the tail calls that have replaced it since.</summary>
+    /// <summary>
+    /// The call stack. Each entry has the source line that made the call, and the number of tail calls that have since
+    /// replaced the called function.
+    /// </summary>
     private readonly List<(int Line, int TailCalls)> _calls = [];
 
     private LuaValue[] _stack = new LuaValue[32];
@@ -68,7 +71,8 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
     }
 
     /// <summary>
-    /// Moves the values from one index up to the top down to a lower index, dropping those in between.
+    /// Removes the stack values from index <paramref name="to"/> to just below <paramref name="from"/>, and shifts the
+    /// values above them down.
     /// </summary>
     public void Lower(int from, int to)
     {
@@ -128,7 +132,10 @@ internal sealed class LuaMachine(LuaTable globals, ScriptBudget budget)
         return Take(at);
     }
 
-    /// <summary>The function at an index. A value with __call becomes the first argument of that metamethod.</summary>
+    /// <summary>
+    /// Returns the function to call for the value at a stack index. For a value with __call, that is the metamethod,
+    /// and the value becomes its first argument.
+    /// </summary>
     public LuaFunction Callee(int at, LuaName? name)
     {
         if (_stack[at].Reference is LuaFunction function) return function;

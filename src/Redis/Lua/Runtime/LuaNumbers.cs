@@ -45,7 +45,9 @@ internal static class LuaNumbers
         return Read(ref rest) is { } number && rest.IsEmpty ? number : null;
     }
 
-    /// <summary>Like strtoul: the result has no sign, and at most 64 bits.</summary>
+    /// <summary>
+    /// Parses an unsigned 64-bit integer in the given base, like strtoul in C; null if the text is invalid.
+    /// </summary>
     public static double? Parse(string text, int radix)
     {
         var rest = LuaValue.UpToZero(text).AsSpan().Trim(Spaces);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Redis.Lua;
 
-/// <summary>The operators, with their coercions and metamethods.</summary>
+/// <summary>Implements Lua's operators, with their coercions and metamethods.</summary>
 internal static class LuaOperators
 {
     /// <summary>Stands for the unary minus among the symbols of arithmetic.</summary>

@@ -85,7 +85,10 @@ internal sealed class LuaTable : LuaObject
         items.CopyTo(_array.AsSpan(offset));
     }
 
-    /// <summary>Moves the items between two indexes by one place, so that the first index is overwritten.</summary>
+    /// <summary>
+    /// Shifts list items by one position, from index <paramref name="vacated"/> toward <paramref name="overwritten"/>,
+    /// whose old value is lost.
+    /// </summary>
     public void Shift(int overwritten, int vacated, ScriptBudget budget)
     {
         var (at, by) = (overwritten, vacated > overwritten ? 1 : -1);
@@ -113,7 +116,9 @@ internal sealed class LuaTable : LuaObject
         : Find(key.Hashed()) is not None and var at ? _array.Length + at + 1
         : null;
 
-    /// <summary>Advances to the first position that has a value.</summary>
+    /// <summary>
+    /// Returns the first non-nil entry at or after a traversal position, and moves the position to that entry.
+    /// </summary>
     /// <returns>Nil at the end.</returns>
     public (LuaValue Key, LuaValue Value) Next(ref int at)
     {

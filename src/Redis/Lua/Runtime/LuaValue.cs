@@ -73,7 +73,9 @@ internal readonly struct LuaValue
         ? !IsNumber || Number == other.Number
         : String is { } text && text == other.String;
 
-    /// <summary>This value, with the hash that Redis gives it if it is a string.</summary>
+    /// <summary>
+    /// Returns a string value with its hash cached, computed as in Redis' Lua. Other values are returned unchanged.
+    /// </summary>
     public LuaValue Hashed()
     {
         if (Number != 0 || String is not { } text) return this;
@@ -123,7 +125,7 @@ internal abstract class LuaFunction : LuaObject
     public abstract int Run(LuaMachine lua, int first, LuaName? name);
 }
 
-/// <summary>How an error names the origin of a value.</summary>
+/// <summary>The variable or field that a value came from, for error messages such as "global 'x'".</summary>
 /// <param name="Kind">local, upvalue, global, field or method.</param>
 internal sealed record LuaName(string Kind, string Text);
 

@@ -38,20 +38,24 @@ internal sealed class ScriptBudget(ScriptLimits limits, TimeProvider time)
     private long _reachable;
 
     /// <summary>
-    /// Supplies the running script's roots for a count of reachable memory. Null between scripts and under the quick
-    /// limits; garbage then counts as used.
+    /// Supplies the running script's roots for measuring reachable memory. Null between scripts and under
+    /// <see cref="ScriptLimits.Quick"/>; garbage then counts as used.
     /// </summary>
     private Action<LuaCensus>? _roots;
 
     private long Bytes => GC.GetAllocatedBytesForCurrentThread() - _excused;
 
     /// <summary>
-    /// Starts accounting for a script. Under the full limits, Lua values count only while reachable from these roots.
+    /// Starts memory accounting for a script. Under <see cref="ScriptLimits.Full"/>, Lua values count only while
+    /// reachable from these roots.
     /// </summary>
     public void Begin(Action<LuaCensus> roots) =>
         (_outside, _reachable, _roots) = (Bytes, 0, limits == ScriptLimits.Quick ? null : roots);
 
-    /// <summary>Ends accounting for a script. Under the full limits, only its result still counts.</summary>
+    /// <summary>
+    /// Ends memory accounting for a script. Under <see cref="ScriptLimits.Full"/>, its result is the only Lua value
+    /// that still counts.
+    /// </summary>
     public void End(LuaValue result)
     {
         if (_roots is not null) Recount(census => census.Add(result));

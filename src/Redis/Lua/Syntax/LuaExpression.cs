@@ -159,7 +159,7 @@ internal abstract class LuaExpression
         }
     }
 
-    /// <summary>A whole chain of "..", which is joined from the right.</summary>
+    /// <summary>A chain of string concatenations, such as a .. b .. c, which is joined from right to left.</summary>
     internal sealed class Concat(LuaExpression[] operands, int line) : LuaExpression
     {
         public LuaExpression[] Operands => operands;

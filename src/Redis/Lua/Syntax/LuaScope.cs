@@ -90,7 +90,10 @@ internal sealed class LuaScope(LuaScope? outer, LuaLexer tokens)
         return new(label);
     }
 
-    /// <summary>Resolves the gotos of a block, from an index on, or passes them to the outer block.</summary>
+    /// <summary>
+    /// Matches a block's pending gotos, which start at index <paramref name="first"/>, to its labels. Unmatched ones
+    /// are left to the enclosing block.
+    /// </summary>
     /// <param name="localsAt">The number of locals that are visible at a label; null if the block lacks it.</param>
     /// <param name="locals">The number that were visible before the block.</param>
     public void Resolve(int first, Func<string, int?> localsAt, int locals)

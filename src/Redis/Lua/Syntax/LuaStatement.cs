@@ -90,7 +90,7 @@ internal abstract class LuaStatement
     {
         private readonly Variable? _only = targets is [Variable only] && values.Length == 1 ? only : null;
 
-        /// <summary>The table and the key of each target that is a member.</summary>
+        /// <summary>The table and key expressions of each assignment target of the form t[k] or t.k.</summary>
         private readonly LuaExpression[] _operands =
             [.. targets.OfType<Member>().SelectMany(member => new[] { member.Left, member.Right })];
 
