@@ -77,8 +77,8 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// Judges the request as if the replica were in the epoch of system keys, which neither a clear nor a request
-    /// changes (rule R50).
+    /// Decides a request for a system key. Such keys survive a clear, so the request is checked against their fixed
+    /// epoch instead of the replica's clear epoch (rule R50).
     /// </summary>
     private static Step OnSystemKey(ReplicaState state, Register? row, Request request)
     {

@@ -5,13 +5,18 @@ namespace OrleansKv.Consensus;
 /// What it returned, such as the sum of an increment. A retry gets this number, even if the value has changed since
 /// (rule R18).
 /// </param>
-/// <param name="SentBy">Unix milliseconds by which it had been sent (rule R60); 0: not recorded.</param>
+/// <param name="SentBy">
+/// An upper bound for when the applied attempt was sent, in Unix milliseconds (rule R60); 0: not recorded.
+/// <see cref="RetryChecks"/> has an example.
+/// </param>
 public readonly record struct AppliedChange(
     OperationId Id, long Revision, bool Created, uint Fingerprint, long? Number = null, long SentBy = 0)
 {
     public bool ReturnedValue { get; init; }
 
-    /// <summary>The value that the change returned, as long as the entry has room for it (rule R18).</summary>
+    /// <summary>
+    /// The value that the change returned; null if there was none, or the entry ran out of room for it (rule R18).
+    /// </summary>
     public Value? Value { get; init; }
 
     /// <summary>Whether this records the given request, and not a different one with the same id.</summary>

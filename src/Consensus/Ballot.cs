@@ -30,7 +30,10 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
     /// </summary>
     public bool IsClaimed => Seq > TermLength && Seq % TermLength > 0;
 
-    /// <summary>Whether this ballot is above a <see cref="ShareTerm"/> and all the per-key terms within it.</summary>
+    /// <summary>
+    /// Whether this ballot is above a term that a node prepared for all its keys (a <see cref="ShareTerm"/>), and above
+    /// all the per-key terms within that term.
+    /// </summary>
     public bool Outranks(Ballot share) => this > share with { Seq = long.MaxValue };
 
     public Ballot Next() => this with { Seq = Seq + 1 };
@@ -42,7 +45,9 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
 
     public Ballot Previous() => this with { Seq = Seq - 1 };
 
-    /// <summary>The term that claim number n gets under this share term; n counts from 1.</summary>
+    /// <summary>
+    /// Derives per-key term number n, counting from 1, from this term that a node prepared for all its keys.
+    /// </summary>
     public Ballot TermOfKey(long n) => this with { Seq = n * TermLength };
 
     public int CompareTo(Ballot other)

@@ -7,8 +7,8 @@ namespace OrleansKv.Consensus;
 public sealed class Batch
 {
     /// <summary>
-    /// The most that an entry holds in its value, its last changes and its history: one longest value, with room for
-    /// the ids. So earlier values never make a message or a record much longer (rules R18 and R130).
+    /// The byte budget for an entry's value, recent changes and history together: the largest value, plus room for the
+    /// ids. So keeping earlier values never makes a message or a record much longer (rules R18 and R130).
     /// </summary>
     internal const int EntryBytes = Limits.ValueBytes + 2048;
 
@@ -20,6 +20,12 @@ public sealed class Batch
 
     private static readonly WriteResult.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
 
+    /// <summary>
+    /// The unknown outcome of a change that may have been applied, but whose record is gone. There are three causes:
+    /// the entry dropped the ids that would show this proposer's own earlier accept (rule R16), or those that would
+    /// show a retry's first attempt (rule R60), or the id is known but the value that the change returned was not kept
+    /// (rule R18).
+    /// </summary>
     private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
 
     private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
@@ -37,10 +43,15 @@ public sealed class Batch
         _items = new(size);
     }
 
-    /// <summary>The counter of the term under which the batch is proposed: a fence may exclude it (rule R68).</summary>
+    /// <summary>
+    /// The ballot counter under which the batch is proposed. A change is not applied if its fence allows only lower
+    /// counters (rule R68).
+    /// </summary>
     internal long Counter { get; init; }
 
-    /// <summary>The ids that this node has seen the key drop (rules R108 and R125); null: none.</summary>
+    /// <summary>
+    /// This node's memory of operation ids that no longer fit into their entries (rules R108 and R125); null: none.
+    /// </summary>
     internal DroppedIds? DroppedIds { get; init; }
 
     /// <summary>Detects wrong stored times and clock steps. Null: the clocks are assumed never to step.</summary>
@@ -139,8 +150,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Raises the revision of a tombstone to a floor. The tombstone keeps its ids, so retries are still recognized
-    /// (rule R116).
+    /// Raises the revision of a tombstone to the given minimum. The tombstone keeps its operation ids, so retries are
+    /// still recognized (rule R116).
     /// </summary>
     private (WriteResult Result, Entry? After) RaiseTombstone(long floor)
     {
@@ -245,7 +256,10 @@ public sealed class Batch
         return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
     }
 
-    /// <summary>The result of an earlier attempt whose id was dropped, even by this batch (rule R125).</summary>
+    /// <summary>
+    /// Finds the result of an earlier attempt whose id has left the entry, before or during this batch (rule R125).
+    /// Null if none is found, which does not prove that there was none.
+    /// </summary>
     private WriteResult? Dropped(Change change)
     {
         if (!change.Id.IsFromClient) return null;
@@ -299,7 +313,10 @@ public sealed class Batch
         return (applied.Result!, after with { History = restored });
     }
 
-    /// <summary>The entry after the changes of a committed write, without a lock.</summary>
+    /// <summary>
+    /// Returns the unlocked entry that results from applying a committed transaction's write to this key. If several
+    /// transactions of one group commit wrote the key, each gets its own revision, in order (rule R113).
+    /// </summary>
     private Entry Written(LockedWrite write)
     {
         var entry = Entry;
@@ -309,7 +326,10 @@ public sealed class Batch
         return Next(entry, write.Change, write.Written, write.LogRevision, write.Policy);
     }
 
-    /// <summary>The entry after a change, without a lock.</summary>
+    /// <summary>
+    /// Builds the entry that follows one change: the new value, revision and history, with the change's id recorded.
+    /// The new entry is unlocked.
+    /// </summary>
     private Entry Next(Entry before, AppliedChange applied, WrittenValue written, long logRevision, HistoryRule? policy)
     {
         var (value, expiresAt, drops) = written;
@@ -325,8 +345,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Adds an id. If that drops the oldest one, <see cref="Entry.Since"/> rises to its revision (rule R15), and
-    /// <see cref="Entry.SinceTime"/> to its time (rule R60), or to that of the new one if it has none.
+    /// Adds a change to the entry's recent changes, and drops the oldest if the list is full. The returned horizon then
+    /// rises to the dropped change's revision (rule R15) and time (rule R60).
     /// </summary>
     private (AppliedChanges Kept, IdHorizon Horizon) Remember(Entry before, AppliedChange applied)
     {

@@ -66,7 +66,7 @@ public static class ChangeRules
         && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
-    /// The expiry after an increment or an append: the key keeps its own, unless the change creates it.
+    /// The expiry after an increment or an append. An existing key keeps its expiry; a new key gets the change's.
     /// </summary>
     private static UnixTime KeptExpiry(Change change, Entry entry) =>
         entry.IsTombstone ? change.Expiry : new(entry.ExpiresAt);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>The entry that a proposer's term has chosen last (rule R123).</summary>
+/// <summary>The latest entry that a majority has accepted under a proposer's current term (rule R123).</summary>
 /// <param name="Ballot">The ballot under which a majority accepted it.</param>
 /// <param name="Entry">The entry; omitted if the reader already gets it from a replica.</param>
 public sealed record ChosenEntry(Ballot Ballot, Entry? Entry);

@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The clear epoch in which a key is read and written (rule R50). Whatever compares the epoch of an entry with that of
-/// a replica asks here.
+/// Says which clear epoch applies to a key. Each clear of the store begins a new epoch, but system keys stay in a fixed
+/// one (rule R50). Every comparison of an entry's epoch with a replica's goes through this class.
 /// </summary>
 public static class ClearEpochs
 {
@@ -14,7 +14,8 @@ public static class ClearEpochs
     public static long Of(Key key, long epoch) => key.IsSystem ? OfSystemKeys : epoch;
 
     /// <summary>
-    /// The epoch of the entries that clients see, for comparisons and watches. No entry of the store's own keys has it.
+    /// The clear epoch that this key's entry must have to show in watches and replica comparisons. Entries of the
+    /// store's internal keys never have that epoch.
     /// </summary>
     public static long Visible(Key key, long epoch) => key.IsOfApplication ? OfSystemKeys : epoch;
 }

@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus;
 public sealed record ClusterConfiguration(
     Guid ClusterId, long ConfigurationEpoch, ImmutableArray<Voter> Voters)
 {
-    /// <summary>The voters after the change, ordered by name; empty in a stable configuration.</summary>
+    /// <summary>The future voters while a change of voters is in progress, ordered by name; otherwise empty.</summary>
     public ImmutableArray<Voter> Next { get; init; } = [];
 
     /// <summary>
@@ -24,7 +24,9 @@ public sealed record ClusterConfiguration(
     /// <summary>The names of <see cref="Voters"/>.</summary>
     public NodeSet Current => NamesOf(Voters);
 
-    /// <summary>The names of the voters once a change has ended.</summary>
+    /// <summary>
+    /// The names of the voters after the change of voters in progress, or the current names if there is none.
+    /// </summary>
     public NodeSet Target => NamesOf(IsJoint ? Next : Voters);
 
     /// <summary>The nodes whose disks the change adds, under a new name or an old one.</summary>
@@ -35,7 +37,9 @@ public sealed record ClusterConfiguration(
 
     public Quorum ToQuorum() => new(ConfigurationEpoch, new(Current, Replaced: Current & NewDisks), new(Target));
 
-    /// <summary>The disk whose answers count for a node: of two with one name, the new one.</summary>
+    /// <summary>
+    /// Finds the voter with this name. While the node's disk is being replaced, returns the voter with the new disk.
+    /// </summary>
     public Voter? Find(NodeId node) => Find(Next, node) ?? Find(Voters, node);
 
     /// <inheritdoc cref="Find(NodeId)"/>
@@ -44,7 +48,9 @@ public sealed record ClusterConfiguration(
     /// <summary>Whether the disk has a vote.</summary>
     public bool HasMember(NodeId node, Guid disk) => DiskOf(node) == disk;
 
-    /// <summary>The joint configuration that follows a stable one.</summary>
+    /// <summary>
+    /// Begins a change of voters: returns the joint configuration, which has both the old and the new voters.
+    /// </summary>
     /// <param name="newDisks">The disk ids of the nodes that are added, or whose disks are replaced.</param>
     public ClusterConfiguration Begin(NodeSet target, IReadOnlyDictionary<NodeId, Guid> newDisks) => this with
     {
@@ -57,10 +63,16 @@ public sealed record ClusterConfiguration(
         ],
     };
 
-    /// <summary>The stable configuration that follows a joint one after its handover (rule R76).</summary>
+    /// <summary>
+    /// Completes a change of voters, once the keys are handed over: returns the configuration with only the new voters
+    /// (rule R76).
+    /// </summary>
     public ClusterConfiguration Finish() => new(ClusterId, ConfigurationEpoch + 1, Next);
 
-    /// <summary>The stable configuration that may follow a joint one at any time (rule R76).</summary>
+    /// <summary>
+    /// Cancels a change of voters, which is safe at any time: returns the configuration with only the old voters (rule
+    /// R76).
+    /// </summary>
     public ClusterConfiguration Cancel() => new(ClusterId, ConfigurationEpoch + 1, Voters);
 
     public bool Equals(ClusterConfiguration? other) =>
@@ -91,8 +103,8 @@ public sealed record Voter(NodeId Node, Guid DiskId)
     public long Joined { get; init; } = 1;
 
     /// <summary>
-    /// The boot number in ballots. A new disk of a node starts to count its boots at 1 again, so those of each disk
-    /// have a range of their own (rule R44).
+    /// Computes the boot number for this voter's ballots. A replacement disk counts its boots from 1 again, so each
+    /// disk gets a separate range of numbers (rule R44).
     /// </summary>
     /// <param name="boot">How often the disk has been opened.</param>
     public long BallotBoot(long boot) => ((Joined - 1) << 32) + boot;

@@ -5,8 +5,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The ids that chosen entries of busy keys have lately dropped (rule R70). With them a node can find out what became
-/// of a change that the 16 ids of an entry no longer cover.
+/// Remembers the operation ids that were recently pushed out of the chosen entries of busy keys (rule R70). An entry
+/// keeps only its last 16 ids; this lets a node find the outcome of an older change.
 /// </summary>
 /// <remarks>
 /// Thread-safe. In memory only, and evicted first in, first out. What is missing makes an outcome unknown, never wrong.
@@ -42,13 +42,15 @@ public sealed class DroppedIds
     /// <summary>The blocks of records, oldest first. Also the lock for their contents.</summary>
     private readonly List<Block> _blocks = [];
 
-    /// <summary>Whether the entry has dropped an id so soon that its sender may still be waiting.</summary>
+    /// <summary>
+    /// Whether the key changes so fast that its entry drops the ids of changes whose senders may still be waiting.
+    /// </summary>
     public static bool IsBusy(Entry entry) =>
         entry.SinceTime != 0 && entry.Applied.LatestTime - entry.SinceTime < Recent;
 
     /// <summary>
-    /// Keeps the ids that an accept drops from a row, if it is of the same term: a proposer sends another accept under
-    /// its term only once the last one is chosen (rule R9).
+    /// Remembers the operation ids that an accept drops from a row, if both are of the same term. The row is then known
+    /// to be chosen, because a proposer waits for that before its next accept (rule R9).
     /// </summary>
     public void Add(Register? row, Request.Accept accept)
     {
@@ -76,8 +78,8 @@ public sealed class DroppedIds
     }
 
     /// <summary>
-    /// Looks among the kept ids of the present clear epoch for one that a client chose (rule R125). Unlike
-    /// <see cref="Recall"/>, it proves nothing if it finds nothing.
+    /// Searches the dropped ids of the current clear epoch for a change whose id came from its client (rule R125).
+    /// Unlike with <see cref="Recall"/>, a miss does not prove that the change was not applied.
     /// </summary>
     /// <param name="chosen">The entry of the key, which lacks the id.</param>
     /// <returns>The result of the earlier attempt; null if none is found.</returns>
@@ -195,7 +197,10 @@ public sealed class DroppedIds
 }
 
 /// <summary>Asks whether a change is among the dropped ids of its key.</summary>
-/// <param name="Mark">The earliest time with which the change can have been recorded.</param>
+/// <param name="Mark">
+/// The earliest time with which the change can have been recorded, and so how far back to search: a retry's
+/// <see cref="Change.FirstSentAfter"/>, or the <see cref="Fence.Mark"/> of one dispatch.
+/// </param>
 /// <param name="Horizon">How far back the key's changes have already been searched.</param>
 internal sealed record IdQuery(Key Key, OperationId Id, uint Fingerprint, UnixTime Mark, IdHorizon Horizon);
 

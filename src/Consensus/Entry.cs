@@ -1,6 +1,8 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>The state of one key as one accept writes it.</summary>
+/// <summary>
+/// The replicated state of one key, on which the nodes agree: its value, revision, expiry and recent changes.
+/// </summary>
 /// <param name="Epoch">
 /// The clear epoch under which it was written; under a later one it reads as absent (rule R23).
 /// </param>
@@ -25,14 +27,15 @@ public sealed record Entry(
     AppliedChanges Applied)
 {
     /// <summary>
-    /// A time in Unix milliseconds: every change that was sent after it has its id in <see cref="Applied"/> (rule R60).
-    /// 0: no id was dropped since the cluster records times.
+    /// How far back the operation ids in <see cref="Applied"/> are complete, in Unix milliseconds: every change that
+    /// was sent later and applied is there (rule R60). 0: no id was dropped since the cluster records times.
+    /// <see cref="RetryChecks"/> has an example.
     /// </summary>
     public long SinceTime { get; init; }
 
     /// <summary>
-    /// A revision of the retry log by which every retry that was applied to this entry had been noted (rule R105).
-    /// 0: there was none.
+    /// The oldest revision of the retry log that is sure to list every retry applied to this entry (rule R105); 0 if
+    /// none was applied.
     /// </summary>
     public long LogRevision { get; init; }
 
@@ -44,7 +47,7 @@ public sealed record Entry(
     /// <summary>The key's history; null if no policy covered the key at its last change (rule R130).</summary>
     public EntryHistory? History { get; init; }
 
-    /// <summary>Whether it keeps revisions before its own.</summary>
+    /// <summary>Whether the entry's history holds any earlier revisions.</summary>
     public bool HasPast => History is { Past.Count: > 0 };
 
     public bool IsTombstone => Value is null;
@@ -92,8 +95,8 @@ public sealed record Entry(
     public bool IsUnwritten => IsTombstone && Revision == Since && Applied.Count == 0;
 
     /// <summary>
-    /// Whether a deletion may have been erased between an earlier entry and this one (rule R119). This one began from
-    /// an absent key: a successor has a higher <see cref="Since"/> only if it has no room for more ids.
+    /// Whether the key's tombstone may have been erased between an earlier entry and this one (rule R119). The sign is
+    /// that <see cref="Since"/> has risen although the id list is not full, so this entry began from an absent key.
     /// </summary>
     public bool FollowsErased(Entry? earlier) =>
         earlier is { IsBlank: false } && (earlier.IsTombstone || IsBlank) && earlier.Epoch == Epoch

@@ -19,7 +19,7 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
     /// <summary>Why the revision in <see cref="Dropped"/> is not kept.</summary>
     public HistoryCut Cut { get; init; }
 
-    /// <summary>The newest policy that a change of the key has brought (rule R131).</summary>
+    /// <summary>The newest history policy that any change of the key has carried (rule R131).</summary>
     internal HistoryRule Rule { get; init; } = NoRule;
 
     /// <summary>When the oldest revision was replaced, in Unix milliseconds. The past must not be empty.</summary>

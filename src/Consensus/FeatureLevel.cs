@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The generations of what nodes send and store (rule R59). A program opens the disks of all levels up to its own, but
-/// votes only from <see cref="Oldest"/> on. docs/internals/protocol/versions.md lists them.
+/// The versions of the formats that nodes send and store (rule R59). A release opens disks of all levels up to its own,
+/// but votes only from <see cref="Oldest"/> on. docs/internals/protocol/versions.md lists them.
 /// </summary>
 public static class FeatureLevel
 {

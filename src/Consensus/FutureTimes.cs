@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Lowers the times that a wrong clock has left with the ids of an entry (rule R151). While
-/// <see cref="Entry.SinceTime"/> lies ahead, no retry of the key can be ruled out.
+/// Corrects the future timestamps that a fast clock has left in an entry (rule R151). While
+/// <see cref="Entry.SinceTime"/> is in the future, the entry cannot show that a retry is safe to apply.
 /// </summary>
 internal static class FutureTimes
 {

@@ -12,7 +12,7 @@ internal static class HistoryRules
     public static HistoryRule? RuleOf(Entry entry, HistoryRule? offered) =>
         entry.History?.Rule is { } met && !(offered?.Version >= met.Version) ? met : offered;
 
-    /// <summary>The history after a change, which adds what it replaces (rule R130).</summary>
+    /// <summary>Returns the key's history after a change, with the replaced revision added (rule R130).</summary>
     /// <param name="drops">If not none, the change keeps nothing, for this reason (rule R135).</param>
     /// <param name="room">The bytes that the value and the ids leave.</param>
     /// <returns>Null if no policy covers the key.</returns>
@@ -33,8 +33,9 @@ internal static class HistoryRules
     }
 
     /// <summary>
-    /// The saved history that a restore brings, unless the key has its own or no policy (rule R138). It must lie below
-    /// the next revision of the key: a file must not choose that.
+    /// The history that a restore takes from its backup (rule R138). Null if there is none, the key has earlier
+    /// revisions already, or no policy covers it. Also null if the saved revisions are above the key's, because a file
+    /// must not dictate revisions.
     /// </summary>
     public static EntryHistory? Restored(Entry entry, Change change) =>
         !change.SavedHistory.IsEmpty && !entry.HasPast && RuleOf(entry, change.Policy) is { Keeps: true } rule
@@ -70,8 +71,8 @@ internal static class HistoryRules
     }
 
     /// <summary>
-    /// When the entry should be trimmed: an eighth of the age after its oldest revision is overdue, and at most an
-    /// hour, so that a busy key is not trimmed for each revision.
+    /// When the entry's history should next be trimmed. The trim lags the oldest revision's expiry by an eighth of the
+    /// policy's maximum age, at most an hour, so that a busy key is not trimmed for each revision.
     /// </summary>
     /// <returns>Unix milliseconds; 1: now; null: never.</returns>
     public static long? TrimAt(Entry entry, HistoryRule? offered)
@@ -83,7 +84,9 @@ internal static class HistoryRules
         return OverdueAt(history, rule, entry.IsTombstone) + Math.Min(rule.Age / 8, Hour);
     }
 
-    /// <summary>What a reader may see of a chosen entry (rule R133).</summary>
+    /// <summary>
+    /// The history that a reader may see of a chosen entry: only what the policy still allows (rule R133).
+    /// </summary>
     /// <returns>Null if no change of the key is known.</returns>
     public static EntryHistory? Visible(Entry entry, HistoryRule? offered, long now) =>
         Trimmed(entry, offered, now) ?? OfIds(entry);

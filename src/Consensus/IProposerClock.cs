@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// What a proposer asks about the time of the store when it decides a batch. The times that a change carries cannot
-/// answer this: they were read before it waited for its key.
+/// Tells a proposer whether the cluster's clocks have jumped or been wrong, at the moment it decides a batch. A
+/// change's own timestamps cannot show that, because they were taken before the change was queued.
 /// </summary>
 internal interface IProposerClock
 {
@@ -11,7 +11,9 @@ internal interface IProposerClock
     /// </summary>
     bool HasWatchedAllClocks { get; }
 
-    /// <summary>Whether the time may have stepped since this retry was dated (rule R148).</summary>
+    /// <summary>
+    /// Whether the clocks may have jumped since the time of this retry's first attempt was computed (rule R148).
+    /// </summary>
     bool MayBeMisdated(Change change);
 
     /// <summary>Decides whether a stored time is from a wrong clock, and may be replaced (rule R151).</summary>

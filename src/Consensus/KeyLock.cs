@@ -8,7 +8,10 @@ namespace OrleansKv.Consensus;
 /// </param>
 public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 {
-    /// <summary>The most revisions that its release may add: 1 to <see cref="Limits.BatchChanges"/> (R113).</summary>
+    /// <summary>
+    /// The most revisions that the key may gain when this lock is released: 1 to <see cref="Limits.BatchChanges"/>
+    /// (rule R113).
+    /// </summary>
     public int Span { get; init; } = 1;
 
     /// <summary>

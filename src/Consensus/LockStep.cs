@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// A step at the proposer of a key that is no change of a client: a transaction locks or releases the key, or its
-/// history is trimmed. Every step may be retried.
+/// An operation on a key other than a client's change: taking or releasing a transaction lock, or trimming the history.
+/// Every step may be retried.
 /// </summary>
 public abstract record LockStep
 {

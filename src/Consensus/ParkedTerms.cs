@@ -1,9 +1,9 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The ballots of the last accepts of idle proposers that were evicted (rule R12). Each is known to be chosen, and
-/// nothing was sent above it under its term. A new proposer that finds the ballot in this node's own row of the key
-/// resumes the term without a prepare.
+/// Remembers the terms of evicted proposers, so that a key's next proposer can skip its prepare (rule R12). A term is
+/// kept as the ballot of its last accept, which is known to be chosen. The next proposer resumes the term if this
+/// node's row of the key still has that ballot.
 /// </summary>
 /// <remarks>
 /// Thread-safe. In memory only: the next process has another boot number and other terms. Bounded, evicted in two
@@ -58,7 +58,9 @@ public sealed class ParkedTerms
         }
     }
 
-    /// <summary>Takes a term out, so that no two proposers resume it.</summary>
+    /// <summary>
+    /// Removes and returns the saved term that matches the key's row, so that no two proposers resume that term.
+    /// </summary>
     /// <param name="row">The row of the key in this node's own replica, as it is on disk.</param>
     /// <param name="configuration">The configuration epoch: a term of another one is void (rule R45).</param>
     /// <returns>What <see cref="Proposer.Resume"/> needs; null when the proposer must prepare.</returns>

@@ -10,7 +10,9 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 {
     public static readonly PastRevisions None = new(new([], 0), 0, 0, 0);
 
-    /// <summary>The first byte of a revision: one of these two, or the usual media types in their order.</summary>
+    /// <summary>
+    /// The first byte of an encoded revision without a value. Higher codes say which media type the value has.
+    /// </summary>
     private const byte NoValue = 0;
     private const byte OtherType = 1;
     private const byte FirstUsualType = 2;
@@ -77,7 +79,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
             : new(_buffer, _start + Bytes - left, left, Count - 1);
     }
 
-    /// <summary>The time of the revision after the oldest; null if that is the entry's own.</summary>
+    /// <summary>The time of the second-oldest revision in the list; null if the list has fewer than two.</summary>
     public long? SecondTime()
     {
         if (Count < 2) return null;

@@ -42,7 +42,10 @@ public class Proposal(Change? change, long deadline)
 
     internal void Done() => IsDone = true;
 
-    /// <summary>The result when its deadline has passed: unknown if it was ever sent in an accept.</summary>
+    /// <summary>
+    /// The result to report when the operation times out: unknown if it was ever sent in an accept, otherwise not
+    /// applied.
+    /// </summary>
     internal WriteResult Abandon(string reason) => WasSent
         ? new WriteResult.Unknown(reason)
         : new WriteResult.NotApplied(WaitsFor is null ? reason : "Transactions kept the key locked for too long.");

@@ -22,7 +22,9 @@ public sealed class Proposer(
     private readonly AdoptedEntry _adopted = new();
     private Phase _phase;
 
-    /// <summary>Null until an operation has waited for a lock.</summary>
+    /// <summary>
+    /// Tracks the transaction lock that blocks this key; null until an operation has waited for a lock.
+    /// </summary>
     private LockWait? _lockWait;
 
     /// <summary>The number of locks, releases and trims in the queue.</summary>
@@ -70,7 +72,8 @@ public sealed class Proposer(
     private List<ChosenQuery>? _queries;
 
     /// <summary>
-    /// The claim that let this proposer skip its prepare, if any. It still gets replies after its term has ended.
+    /// This proposer's right to use the term that its node prepared for all its keys; null if it has none. The claim
+    /// still receives replies after its term has ended.
     /// </summary>
     private ShareClaim? _claim;
 
@@ -116,7 +119,9 @@ public sealed class Proposer(
     /// <summary>The number of operations without a result.</summary>
     public int Pending => _queue.Count;
 
-    /// <summary>The claim of the held term; null if that is not claimed.</summary>
+    /// <summary>
+    /// The <see cref="ShareClaim"/> from which the current term comes; null if the term does not come from one.
+    /// </summary>
     private ShareClaim? Claim => _claim?.Term == _ballot.Term ? _claim : null;
 
     /// <summary>Takes the next effect to carry out; null if there is none.</summary>
@@ -201,7 +206,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Starts with a claim, as if its prepare had been answered (rules R57 and R127). Called before any other method.
+    /// Starts the proposer under the term that its node prepared for all its keys, so that it needs no prepare of its
+    /// own (rules R57 and R127). Called before any other method.
     /// </summary>
     /// <param name="own">From <see cref="ShareClaim.PromiseOf"/>. Its entry may never have been chosen.</param>
     public void Adopt(ShareClaim claim, Reply.Promise own)
@@ -221,8 +227,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Begins again with a claim of a later share term, as a new proposer would (rule R57). That term has ended the one
-    /// that this proposer holds, so its next round would otherwise be a prepare.
+    /// Moves an idle proposer to a newer term that its node has prepared for all its keys (rule R57). That term has
+    /// superseded the proposer's own, so its next round would otherwise be a prepare.
     /// </summary>
     /// <inheritdoc cref="Adopt" path="/param"/>
     /// <returns>False if the claim was not taken.</returns>
@@ -504,8 +510,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// The operations of the next round, in order: releases; as many changes as one entry keeps ids (rule R13), and the
-    /// reads between them; trims; then the oldest lock (rule R96).
+    /// Builds the batch for the next round. The order is: lock releases; changes and reads; history trims; the oldest
+    /// lock request (rule R96). A batch has no more changes than an entry has room for ids (rule R13).
     /// </summary>
     private Batch NextBatch(Entry start, long now)
     {

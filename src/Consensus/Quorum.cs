@@ -25,7 +25,7 @@ public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
     public bool IsMet(NodeSet yes) => Old.HasMajority(yes) && New.HasMajority(yes);
 }
 
-/// <summary>The voters before or after a change.</summary>
+/// <summary>One set of voters whose majority a quorum needs: the old or the new voters.</summary>
 /// <param name="Replaced">
 /// Names that now belong to another disk. They still add to the size of the set, but no answer counts for them.
 /// </param>

@@ -1,9 +1,9 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Counts the answers of one quorum read (rules R20, R21 and R123). A majority with the same accepted ballot proves its
-/// entry chosen; none equals only none. An entry that a grain offers is the newest if a majority has promised nothing
-/// above its term. Anything else proves nothing.
+/// Counts the answers of one quorum read (rules R20, R21 and R123). There are two proofs. A majority with the same
+/// accepted ballot proves that entry chosen, or the key absent if none has a ballot. Or the key's grain offers an
+/// entry, and a majority has promised nothing above that entry's term.
 /// </summary>
 public sealed class ReadTally(Quorum quorum)
 {
@@ -25,7 +25,9 @@ public sealed class ReadTally(Quorum quorum)
     /// <summary>The highest ballot whose entry is known: other replicas need not send that entry.</summary>
     public Ballot Known { get; private set; }
 
-    /// <summary>Counts the first reply of a voter, answer or failure. Of later ones, only a promise counts.</summary>
+    /// <summary>
+    /// Counts a voter's reply or failure. If the voter has replied before, only its promised ballot is used.
+    /// </summary>
     public void Add(NodeId from, Reply reply)
     {
         if (Verdict == ReadVerdict.Chosen || !quorum.Members.Contains(from)) return;

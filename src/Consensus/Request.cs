@@ -59,7 +59,8 @@ public abstract record Request(long Epoch)
     public sealed record AskEpoch() : Request(0);
 
     /// <summary>
-    /// Raises the revision floor of the replica, durably, and asks for its clear epoch as of then (rule R42).
+    /// Asks a replica to durably raise its lower bound for the revisions of new keys, and to report its clear epoch as
+    /// of then (rule R42).
     /// </summary>
     public sealed record RaiseFloor(long Revision) : Request(0);
 
@@ -72,8 +73,8 @@ public abstract record Request(long Epoch)
     }
 
     /// <summary>
-    /// Promises a ballot for every key, and raises the revision floor (rule R75). It travels in the request for a page
-    /// of a handover.
+    /// Asks a replica to promise a ballot for every key, and to raise its lower bound for new revisions (rule R75).
+    /// Sent with each request for a page of keys during a change of voters.
     /// </summary>
     public sealed record Seal(long Epoch, Ballot Ballot, long Revision) : Request(Epoch);
 

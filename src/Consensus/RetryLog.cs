@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The changes that clients have lately retried, and the time of the last clear, as of one revision of the log's head
-/// (rules R104 to R107). A first attempt that arrives after its retry finds its own age here.
+/// One version of the cluster's record of recently retried changes, and of the time of the last clear (rules R104 to
+/// R107). It keeps a delayed first attempt from being applied after its own retry.
 /// </summary>
 /// <remarks>
 /// Immutable, so a note is never seen with an older version than the one that has it. The notes are kept in sorted runs
@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus;
 /// </remarks>
 internal sealed class RetryLog
 {
-    /// <summary>The most notes, which take 24 MB of each node's memory.</summary>
+    /// <summary>The most retries that the log can record. That many take 24 MB of each node's memory.</summary>
     public const int Capacity = 1_500_000;
 
     /// <summary>
@@ -18,7 +18,10 @@ internal sealed class RetryLog
     /// </summary>
     public const int BulkCapacity = 1_200_000;
 
-    /// <summary>Seconds that a merged run may span. Its oldest notes are kept that much longer.</summary>
+    /// <summary>
+    /// The largest age difference, in seconds, within one sorted run of notes. A run expires as a whole, so its oldest
+    /// notes are kept that much longer.
+    /// </summary>
     private const int RunSeconds = 30;
 
     public static readonly RetryLog Empty = new(RetryLogPage.Of(null, 0), []);
@@ -43,8 +46,8 @@ internal sealed class RetryLog
     public int CountAt(long earliest) => _runs.Sum(run => run.HasExpired(earliest) ? 0 : run.Names.Length);
 
     /// <summary>
-    /// Whether the change must be noted before it may be applied. A revision is current only once, so a change that
-    /// names one needs no note.
+    /// Whether the change is a retry that must still be recorded in the log before it may be applied. A change that is
+    /// conditional on a revision needs no record, because it cannot succeed twice.
     /// </summary>
     public bool Lacks(Change change) =>
         change.IsRetry && change.Condition.Kind != ConditionKind.Revision && FirstSentAfter(change).IsNone;

@@ -4,8 +4,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// One value of the retry log: its head, or a segment, which is a copy of an earlier head (rule R124). The bytes are in
-/// Codec/FORMAT.md.
+/// One stored page of the retry log: the head, to which retries are appended, or a segment, which is an archived copy
+/// of an earlier head (rule R124). The bytes are in Codec/FORMAT.md.
 /// </summary>
 /// <remarks>
 /// One revision orders all notes, and a write costs only what is new. If the log were split by the hash of the key, a
@@ -49,7 +49,9 @@ internal sealed class RetryLogPage
     /// <summary>The stored bytes of the page; null if the log was never written.</summary>
     public Value? Value { get; }
 
-    /// <summary>The revision of the head that the segment before this page has copied; 0 if there is none.</summary>
+    /// <summary>
+    /// The link to the previous segment: the revision of the head that was archived in it; 0 if there is none.
+    /// </summary>
     public long Previous { get; }
 
     /// <summary>
@@ -82,12 +84,15 @@ internal sealed class RetryLogPage
         return new(version, value, previous, value.Bytes[^from.Remaining..]);
     }
 
-    /// <summary>The bytes that add the notes to a head.</summary>
+    /// <summary>Encodes retry notes for appending to the log's head.</summary>
     public static Value Appendix(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes);
 
     public IEnumerable<RetryNote> NotesFrom(int first) => Enumerable.Range(first, Count - first).Select(NoteAt);
 
-    /// <summary>The next head, with only the new notes. The notes of this page must be in its segment.</summary>
+    /// <summary>
+    /// Encodes a new head for the log, with only the given notes. This page's notes must already be archived in a
+    /// segment.
+    /// </summary>
     /// <param name="epoch">A clear epoch that a majority had entered before the clocks were read.</param>
     /// <param name="latest">The time of the last clear, if the epoch is new or that time is earlier.</param>
     public Value Successor(IReadOnlyList<RetryNote> notes, long epoch, long latest)

@@ -9,7 +9,9 @@ public readonly record struct RevisionStamp(long Revision, long Time)
     /// <summary>The end of the year 9999.</summary>
     internal const long LastTime = 253_402_300_799_999;
 
-    /// <summary>The stamp of an applied change. Its id records an unknown time as the highest number.</summary>
+    /// <summary>
+    /// The revision and time of an applied change. An unknown time, which the change records as MaxValue, becomes 0.
+    /// </summary>
     internal static RevisionStamp Of(AppliedChange change) =>
         new(change.Revision, change.SentBy > LastTime ? 0 : change.SentBy);
 

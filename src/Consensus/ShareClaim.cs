@@ -38,11 +38,13 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
             : null;
     }
 
-    /// <summary>Lets the next claim of the key continue this term, whose last accept is chosen.</summary>
+    /// <summary>
+    /// Saves this claim's term, whose last accept is chosen, so that the key's next claim can resume it.
+    /// </summary>
     internal void Park(Ballot last) => share.Parked.Add((last, ConfigurationEpoch));
 
     /// <summary>
-    /// Continues the term of an earlier claim of the key, if the row is at the ballot that it parked.
+    /// Resumes the term that an earlier claim of the key saved, if the key's row still has that term's last ballot.
     /// </summary>
     /// <returns>Whether the row is of a parked claim, whose term this one now has.</returns>
     internal bool TryResume(Reply.Promise own)

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The newest share term that a replica has promised to each voter, for the keys which that voter owns by rendezvous
-/// hashing over all voters (rule R56).
+/// The promises that a replica has made for many keys at a time: for each voter, the newest term that covers the keys
+/// which that voter owns by rendezvous hashing over all voters (rule R56).
 /// </summary>
 public sealed class SharePromises : IEquatable<SharePromises>
 {

@@ -12,12 +12,15 @@ namespace OrleansKv.Consensus;
 public sealed class ShareTerm(Request.PrepareShare request, long configuration, long revision)
 {
     /// <summary>
-    /// The most abandoned claims whose last accept this node's replica has not stored. With so many, it never will
-    /// store most of them, and a new term is needed.
+    /// The limit on abandoned claims whose last accept this node's replica has not stored. Most of those accepts will
+    /// never arrive, so at the limit a new term is needed.
     /// </summary>
     private const int MaxUnsettled = 100_000;
 
-    /// <summary>The most claims under one share term. More would need a higher seq than other nodes accept.</summary>
+    /// <summary>
+    /// The most per-key terms that can be claimed from this term. More would need a higher ballot sequence number than
+    /// other nodes accept.
+    /// </summary>
     private const long MaxClaims = 1L << 30;
 
     private readonly NodeId[] _voters = request.Voters.ToArray();
@@ -48,7 +51,9 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     /// <summary>Called whenever <see cref="IsDoubted"/> is set, on any thread. It must not block.</summary>
     public Action? Doubted { get; init; }
 
-    /// <summary>The terms of busy keys between two claims. Only a claim may resume one (rule R127).</summary>
+    /// <summary>
+    /// The saved terms of busy keys that are not claimed at present. Only a new claim may resume one (rule R127).
+    /// </summary>
     internal ParkedTerms Parked { get; } = new(Limits.ParkedTerms / 4);
 
     internal long ConfigurationEpoch => configuration;
@@ -65,7 +70,10 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
         lock (_claimed) return _unsettled < MaxUnsettled && _claims < MaxClaims;
     }
 
-    /// <summary>Claims a key, so that no two proposers use its row. Called before that is read (rule R57).</summary>
+    /// <summary>
+    /// Gives one proposer the exclusive right to write the key under this term. Call it before reading the key's row,
+    /// so that no two proposers build on the same row (rule R57).
+    /// </summary>
     /// <returns>Null if the key needs a prepare.</returns>
     public ShareClaim? TryClaim(Key key, ITermSource terms)
     {
@@ -79,7 +87,9 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
         lock (_claimed) _unsettled++;
     }
 
-    /// <summary>Ends a claim that was counted as unsettled.</summary>
+    /// <summary>
+    /// Frees the key of a claim that was given up and counted as unsettled, so that the key can be claimed again.
+    /// </summary>
     internal void End(Key key)
     {
         lock (_claimed)

@@ -11,7 +11,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     private const string TooShort = "The bytes end too soon.";
 
-    /// <summary>The index of the byte that has the 64th bit.</summary>
+    /// <summary>The index of the last byte that a 64-bit number can take in LEB128 encoding.</summary>
     private const int LastByteOfNumber = 9;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);

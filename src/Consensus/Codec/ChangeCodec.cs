@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>Changes as bytes, for forwarding to the owner of the key.</summary>
+/// <summary>Encodes and decodes changes, for forwarding to the owner of the key.</summary>
 /// <remarks>The times that the proposing node adds to a change are not encoded.</remarks>
 public static class ChangeCodec
 {

@@ -4,8 +4,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Codec;
 
 /// <summary>
-/// Cluster configurations as bytes; the same in a hello and on disk. One with only the disks that formed the cluster
-/// has the older, shorter format.
+/// Encodes and decodes cluster configurations, for the peer handshake and the disk alike. A configuration that has only
+/// the cluster's original disks uses the older, shorter format.
 /// </summary>
 public static class ConfigurationCodec
 {

@@ -2,7 +2,9 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>Keys, ballots, entries and registers as bytes; the same on the wire and on disk.</summary>
+/// <summary>
+/// Encodes and decodes keys, ballots, entries and registers, in the same format for the wire and the disk.
+/// </summary>
 public static class EntryCodec
 {
     private const byte HasValue = 1;

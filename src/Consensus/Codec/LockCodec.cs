@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>The locks, steps and records of transactions as bytes.</summary>
+/// <summary>Encodes and decodes the locks, lock requests and commit records of transactions.</summary>
 public static class LockCodec
 {
     private const byte HasValue = 1;

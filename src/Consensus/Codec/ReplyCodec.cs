@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>The replies of acceptors as bytes.</summary>
+/// <summary>Encodes and decodes the replies of acceptors.</summary>
 public static class ReplyCodec
 {
     private enum Kind : byte

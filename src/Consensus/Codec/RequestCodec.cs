@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>The requests to acceptors as bytes.</summary>
+/// <summary>Encodes and decodes the requests to acceptors.</summary>
 public static class RequestCodec
 {
     private enum Kind : byte

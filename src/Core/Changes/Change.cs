@@ -3,15 +3,17 @@ namespace OrleansKv;
 /// <summary>One change of one key, as a client requested it.</summary>
 public sealed partial record Change
 {
-    /// <summary>A write; the other properties make it any other change.</summary>
+    /// <summary>
+    /// Creates a put, or a delete if the value is null. Set <see cref="Kind"/> for any other operation.
+    /// </summary>
     public Change(OperationId id, Value? value, Condition condition) => (Id, Value, Condition) = (id, value, condition);
 
     /// <summary>Identifies the change, so that a retry is recognized.</summary>
     public OperationId Id { get; init; }
 
     /// <summary>
-    /// The new value; null: a write deletes the key. The other kinds compute the value from the current one, and from
-    /// this one if they take any.
+    /// The value to store; a plain write of null deletes the key. For a change that computes the new value, such as an
+    /// append, this is the operand, if any.
     /// </summary>
     public Value? Value { get; init; }
 
@@ -23,7 +25,7 @@ public sealed partial record Change
     /// </summary>
     public uint Fingerprint { get; init; }
 
-    /// <summary>What it does.</summary>
+    /// <summary>The operation to perform, such as a write or an increment.</summary>
     public ChangeKind Kind { get; init; }
 
     /// <summary>
@@ -33,7 +35,8 @@ public sealed partial record Change
     public long By { get; init; }
 
     /// <summary>
-    /// From when the key is overdue; none: never. A change that computes a value sets it only if it creates the key.
+    /// When the key expires; none: never. A change that computes a value, such as an increment, applies this expiry
+    /// only when it creates the key.
     /// </summary>
     public UnixTime Expiry { get; init; }
 
@@ -50,8 +53,9 @@ public sealed partial record Change
     public TimeSpan RepeatAge { get; init; }
 
     /// <summary>
-    /// Its first attempt was sent after this time, by the clocks of a majority (rule R60). The node that receives it
-    /// sets this, from the age or from the time at which a node received that attempt. None: not known.
+    /// A lower bound for the time at which the first attempt of this change was sent, by the clocks of a majority (rule
+    /// R60). The receiving node derives it from <see cref="RepeatAge"/>, or from the time at which a node received that
+    /// attempt. None: not known.
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
@@ -86,7 +90,10 @@ public sealed partial record Change
 
     // Stage 2: routing. The node that received the request sets these for each dispatch.
 
-    /// <summary>The terms and the clear epoch in which this dispatch may be applied (rule R68); null: any.</summary>
+    /// <summary>
+    /// Limits the ballots and the clear epoch under which the key's owner may apply this change, so that the sending
+    /// node can revoke it if no answer comes (rule R68); null: no limit.
+    /// </summary>
     internal Fence? Fence { get; init; }
 
     /// <summary>
@@ -99,7 +106,8 @@ public sealed partial record Change
 
     /// <summary>
     /// An upper bound for the time at which this attempt was sent, by the clocks of a majority. The entry records it
-    /// with the id, to judge later retries (rule R60). None: not recorded.
+    /// with the id, to judge later retries (rule R60). None: not recorded. <c>RetryChecks</c> in Consensus compares all
+    /// such times.
     /// </summary>
     internal UnixTime LastSentBy { get; init; }
 
@@ -118,7 +126,9 @@ public sealed partial record Change
     // The remaining members hold no state.
 
     /// <summary>
-    /// Whether another attempt of this change may have been applied, as its client or the retry log says.
+    /// Whether the change is treated as a retry, because another attempt of it may have been applied. Also true for a
+    /// delayed first attempt, once its retry is found in the retry log (rule R105). False for a retry that states no
+    /// age, unless the log lists the change.
     /// </summary>
     internal bool IsRetry => !FirstSentAfter.IsNone;
 
@@ -133,23 +143,29 @@ public sealed partial record Change
     /// <summary>Whether the change drops or restores a history.</summary>
     internal bool ConcernsHistory => DropsHistory != HistoryCut.None || IsRestore || !SavedHistory.IsEmpty;
 
-    /// <summary>A <see cref="FirstSentAfter"/> that says no more than that it was long ago.</summary>
+    /// <summary>
+    /// The <see cref="FirstSentAfter"/> of a retry whose first attempt may have been sent at any time in the past.
+    /// </summary>
     internal static UnixTime SentLongAgo => new(1);
 
-    /// <summary>Whether it removes the value.</summary>
+    /// <summary>Whether the change removes the key's value.</summary>
     public bool IsDelete => OperationTable.Find(Kind, Value is not null) is { Deletes: true };
 
     internal OperationInfo Operation => OperationTable.Find(Kind, Value is not null)
         ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
 
-    /// <summary>Whether it depends on the bytes of the current value, or keeps them (rule R19).</summary>
+    /// <summary>
+    /// Whether the change reads or keeps the key's current value, which therefore must not have expired (rule R19).
+    /// </summary>
     internal bool BuildsOnValue => Kind != ChangeKind.Write || Condition.Tag is not null;
 
-    /// <summary>The <see cref="Fingerprint"/> that it has if its id is from a client.</summary>
+    /// <summary>Computes the <see cref="Fingerprint"/> for a change whose id comes from a client.</summary>
     internal uint HashOfRequest() =>
         IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
 
-    /// <summary>This change after it has waited in this node: a retry is that much older.</summary>
+    /// <summary>
+    /// Returns the change with a wait at this node added to its <see cref="RepeatAge"/>, unless that is zero.
+    /// </summary>
     internal Change After(TimeSpan wait) =>
         RepeatAge == TimeSpan.Zero ? this : this with { RepeatAge = RepeatAge + wait };
 
@@ -178,7 +194,7 @@ public sealed partial record Change
         new(id, value, condition) { Expiry = new(expiresAt) };
 
     /// <summary>
-    /// Deletes the key. Without a value the condition fails, so the result says whether the key existed.
+    /// Creates a delete. Its condition fails if the key is absent, so the result says whether the key existed.
     /// </summary>
     public static Change Delete(OperationId id, long? revision = null) =>
         new(id, null, revision is { } r ? Condition.At(r) : Condition.Exists);
@@ -188,7 +204,7 @@ public sealed partial record Change
         OperationId id, long by, Condition condition = default, long expiresAt = 0) =>
         new(id, null, condition) { Kind = ChangeKind.Increment, By = by, Expiry = new(expiresAt) };
 
-    /// <summary>Changes the expiry and nothing else; without a value the condition fails.</summary>
+    /// <summary>Creates a change of only the key's expiry. Its condition fails if the key is absent.</summary>
     public static Change Touch(OperationId id, long expiresAt, long? revision = null) =>
         Delete(id, revision) with { Kind = ChangeKind.Touch, Expiry = new(expiresAt) };
 }

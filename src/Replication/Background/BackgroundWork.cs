@@ -77,7 +77,7 @@ internal sealed class BackgroundWork
 
     public VoterChangeDriver Driver { get; }
 
-    /// <summary>Null if the disk is not scrubbed.</summary>
+    /// <summary>The job that reads the whole disk to find damage; null if the disk is not scrubbed.</summary>
     public Scrubber? Scrubber { get; }
 
     public LevelRaiser Levels { get; }

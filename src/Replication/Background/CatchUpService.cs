@@ -34,8 +34,8 @@ internal sealed class CatchUpService(
     public int PageRows { get; set; } = Limits.PageKeys;
 
     /// <summary>
-    /// Whether this replica has yet to catch up with the old voters. A handover's seal would then make it refuse the
-    /// entries that it has missed, and each would need a proposal.
+    /// Whether this replica has yet to catch up with the old voters. It should not promise a ballot for all keys before
+    /// that: it would refuse the entries that it has missed, and each would need a proposal.
     /// </summary>
     public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted);
 

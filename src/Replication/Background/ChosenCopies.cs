@@ -5,15 +5,15 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Finds out which of the entries that catch-up has fetched from one peer are chosen (rule R147). Erasing raises the
-/// floor of this replica above entries that it has missed, and without this proof each would need a repair.
+/// Finds out which of the entries that catch-up has fetched from one peer are chosen (rule R147). Erasing rows raises
+/// the ballot below which this replica refuses missed entries, so without this proof each would need a repair.
 /// </summary>
 /// <param name="source">The peer from which the entries are fetched.</param>
 internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterContext cluster)
 {
     /// <summary>
-    /// Asks the other peers for their ballots of the fetched values that are below this replica's promise for absent
-    /// keys, and so may be refused.
+    /// Asks the other peers whether they hold the same fetched values. Only values that this replica may refuse are
+    /// checked: those with a ballot below its promise for absent keys.
     /// </summary>
     /// <param name="configuration">The configuration epoch in which the source has sent them.</param>
     /// <returns>The keys whose copies a majority holds under the same ballot (rule R20).</returns>

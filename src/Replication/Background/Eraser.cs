@@ -45,7 +45,8 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private readonly Queue<(List<ChangedKey> Rows, Deadline Due)> _postponed = new();
 
     /// <summary>
-    /// The change that the voters must have examined before erasing resumes after an outage; 0: none.
+    /// This replica's change number that the other voters must catch up to before erasing resumes after an outage; 0:
+    /// none.
     /// </summary>
     private long _awaited;
 

@@ -32,7 +32,7 @@ internal sealed class Expirer
     /// </summary>
     private const int IdlePause = 500;
 
-    /// <summary>The pause between two steps of a walk.</summary>
+    /// <summary>Milliseconds between two steps while the store is being scanned for keys that expire.</summary>
     private const int WalkPause = 5;
     private const int RetryAfter = 1000;
 

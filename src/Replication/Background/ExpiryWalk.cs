@@ -31,7 +31,9 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
     private bool _isRequested = true;
     private long _position;
 
-    /// <summary>The last change when the walk began. Later ones reach the queue as they are committed.</summary>
+    /// <summary>
+    /// The store's last change number when the walk began. Later changes reach the queue as they are committed.
+    /// </summary>
     private long _end;
     private long _beganAt;
 

@@ -10,7 +10,7 @@ internal sealed class FillRate(TimeProvider time)
 
     private readonly Queue<(long At, long Records)> _samples = new();
 
-    /// <summary>Called about once a second.</summary>
+    /// <summary>Samples the number of records copied so far. Called about once a second.</summary>
     public void Note(long records)
     {
         if (records == 0) return;

@@ -108,7 +108,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     }
 
     /// <summary>
-    /// For each key that all pages cover, its accepted ballot in each of them; none where it is missing.
+    /// Groups the replicas' pages by key: one accepted ballot per replica, or none where a replica lacks the key. Only
+    /// the range that all pages cover is included.
     /// </summary>
     private static Dictionary<Key, Ballot[]> HeldBy(
         IReadOnlyList<(NodeId From, PeerReply.HandedOver Answer)> pages, string? last)

@@ -53,7 +53,9 @@ internal sealed class PeerCatchUp(
     /// <summary>Bytes of the entries fetched since they were counted last.</summary>
     private long _fetchedBytes;
 
-    /// <summary>The last change of the peer when the current round of a copy began.</summary>
+    /// <summary>
+    /// The peer's change number at which the current pass of a copy ends. Each further pass runs at twice the rate.
+    /// </summary>
     private long _roundEnd;
     private double _speed = 1;
     private long _pullingSince = long.MaxValue;

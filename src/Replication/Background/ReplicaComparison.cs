@@ -5,8 +5,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// One comparison of all replicas, over all their keys, while they serve: a hash for each range of keys,
-/// then the entries of ranges that differ, and these again until they are settled (rules R53 to R55).
+/// One comparison of all keys across all replicas, while they serve (rules R53 to R55). It compares a hash for each
+/// range, then the entries of ranges that differ, and rechecks those entries to rule out temporary differences.
 /// </summary>
 /// <param name="repair">Proposes the entry of a key again, without the promises of the disputed replicas.</param>
 /// <param name="expected">The number of keys of this replica, for the progress.</param>
@@ -51,7 +51,7 @@ internal sealed class ReplicaComparison(
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
 
-    /// <summary>Whether the voters that it compares are no longer those of the cluster.</summary>
+    /// <summary>Whether the cluster's voters have changed since this comparison began.</summary>
     public Func<bool> IsOutdated { get; init; } = () => false;
 
     public VerificationStatus Status(DateTimeOffset began)

@@ -7,8 +7,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Looks around deleted keys for runs of them, and proves that their deletions are chosen (rule R64), so that the next
-/// listing need not.
+/// Finds ranges of consecutive deleted keys in the background, and proves that the deletions are chosen, so that
+/// listings can skip those ranges (rule R64).
 /// </summary>
 internal sealed class RunFinder(Replica replica, ClusterContext cluster)
 {

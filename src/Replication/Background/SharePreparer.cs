@@ -70,8 +70,8 @@ internal sealed class SharePreparer(
     private bool IsAwaited(PeerLink link) => link.IsVoting && !cluster.Replicas.Avoids(link);
 
     /// <summary>
-    /// Checks whether a replica has promised a higher ballot for the whole share, by repeating the prepare, which is
-    /// harmless. A refused accept does not show that, since it may concern only its own key.
+    /// Checks whether a replica has promised a higher ballot for all of this node's keys, by repeating the prepare,
+    /// which is harmless. A refused accept does not show that, since it may concern only its own key.
     /// </summary>
     private async Task<bool> IsOutrankedAsync(ShareTerm share)
     {
@@ -119,8 +119,8 @@ internal sealed class SharePreparer(
     }
 
     /// <summary>
-    /// Has a peer promise the term, and then catches up with everything that the peer had stored before. Its revision
-    /// floor is asked for last: what it erased meanwhile is in the floor.
+    /// Has a peer promise the term, and then catches up with everything that the peer had stored before. The peer's
+    /// lower bound for new revisions is read last, so that it covers rows erased meanwhile.
     /// </summary>
     /// <returns>The revision floor of the peer; null if it does not count for the majority.</returns>
     private async Task<long?> SettleAsync(

@@ -13,13 +13,15 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
 {
-    /// <summary>Milliseconds between two checks of the slots.</summary>
+    /// <summary>Milliseconds between two checks of the keys that hold commit records.</summary>
     private const int Pause = 5000;
 
-    /// <summary>For how many checks the slot of another node must stay unchanged before this node empties it.</summary>
+    /// <summary>
+    /// For how many checks another node's commit record must stay unchanged before this node removes it.
+    /// </summary>
     private const int ForeignLooks = 6;
 
-    /// <summary>For each slot at its current revision, the number of checks that have seen it.</summary>
+    /// <summary>For each commit record, the number of checks that have seen it at its current revision.</summary>
     private Dictionary<SlotExecution, int> _seen = [];
 
     public async Task RunAsync(CancellationToken cancellation)

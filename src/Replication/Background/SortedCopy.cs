@@ -18,7 +18,7 @@ internal sealed class SortedCopy(
     IReplicaLink link, Replica replica, ClusterContext cluster, CatchUpPace pace,
     Func<IReadOnlyCollection<ChangedKey>, CancellationToken, Task<bool>> fetch)
 {
-    /// <summary>The last change of the peer before the first row was read.</summary>
+    /// <summary>The peer's last change number before the first row was read.</summary>
     private long? _began;
     private string? _after;
     private bool _isDone;

@@ -72,8 +72,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     }
 
     /// <summary>
-    /// Exchanges fresh hellos with the nodes that a change involves. Those of the open streams may be days old, and
-    /// cluster files may have changed since.
+    /// Repeats the handshake with the nodes that a change of voters involves. The handshakes of the open streams may be
+    /// days old, and cluster files may have changed since.
     /// </summary>
     private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
     {

@@ -39,7 +39,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     /// </summary>
     public int StepsBack => _stepsBack;
 
-    /// <summary>The last step that this process saw; null if there was none.</summary>
+    /// <summary>The last jump of the store's time that this process saw; null if there was none.</summary>
     public TimeStep? Last
     {
         get

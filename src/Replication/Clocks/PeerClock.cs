@@ -55,6 +55,6 @@ internal sealed class PeerClock(TimeProvider time)
     /// <param name="OwnLead">How far this node's wall clock was ahead of the monotonic clock.</param>
     public readonly record struct Sent(long Steady, long OwnLead);
 
-    /// <summary>The clock of the peer is at least and at most this far ahead of the monotonic one.</summary>
+    /// <summary>Bounds on how far the peer's clock is ahead of this node's monotonic clock.</summary>
     private sealed record Measurement(long MinLead, long MaxLead, long OwnLead);
 }

@@ -7,7 +7,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>What a node must do after a hello.</summary>
+/// <summary>What a node must do about its cluster membership after a handshake with a peer.</summary>
 public abstract record FormationStep
 {
     private FormationStep()
@@ -61,11 +61,11 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     public VoteAdvice? Advice { get; init; }
 
     /// <summary>
-    /// The id of the cluster that the empty disks met so far would form; empty while one is missing.
+    /// The id that the cluster would get from the nodes' empty disks; Guid.Empty until all those disks have been met.
     /// </summary>
     public Guid Forming => Candidate()?.ClusterId ?? Guid.Empty;
 
-    /// <summary>Decides what this node must do about a peer's hello.</summary>
+    /// <summary>Decides what this node must do about a peer's handshake message.</summary>
     /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
     /// <param name="iServe">
     /// Whether this node has reached a majority since it started. If so, it does not stop for a peer of another
@@ -118,8 +118,8 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         other.ConfigurationEpoch <= mine.ConfigurationEpoch ? new FormationStep.Nothing() : Join(other, mine);
 
     /// <summary>
-    /// Handles a hello while neither disk belongs to a cluster. Different lists of nodes are an error, unless a cluster
-    /// exists and this node is waiting to be added.
+    /// Handles a handshake while neither disk belongs to a cluster. Different lists of nodes are an error, unless a
+    /// cluster exists and this node is waiting to be added.
     /// </summary>
     private FormationStep OnEmpty(Hello theirs, bool isListed)
     {

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// The last hello of each peer, and whether the peer's disk can be trusted to vote (rules R36 to R38).
+/// The last handshake message of each peer, and whether the peer's disk can be trusted to vote (rules R36 to R38).
 /// </summary>
 /// <remarks>Not thread-safe: <see cref="Voters"/> calls it under its lock.</remarks>
 internal sealed class MetPeers(SeenDisks seen)
@@ -19,8 +19,8 @@ internal sealed class MetPeers(SeenDisks seen)
     public string? Contradiction(Hello hello) => seen.Contradiction(hello.Node, hello.DiskId, hello.Starts);
 
     /// <summary>
-    /// The peer's last hello, if its disk is not marked as lost and this node has recorded its current start; otherwise
-    /// null.
+    /// The peer's last handshake message, if its disk is not marked as lost and this node has recorded its current
+    /// boot; otherwise null.
     /// </summary>
     public Hello? Counted(NodeId peer) =>
         _hellos.GetValueOrDefault(peer) is { IsLost: false } hello && seen.IsKnown(peer, hello.DiskId, hello.Starts)

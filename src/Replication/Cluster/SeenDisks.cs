@@ -5,8 +5,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// What this replica remembers of the disks of its peers: the newest start of each, and the highest change number
-/// that it is known to have synced (rules R37 to R39). A disk that later shows less went backward.
+/// What this replica remembers of each peer's disk: its latest boot, and the highest change number that it is known to
+/// have synced (rules R37 to R39). A disk that later reports less has lost data, or is an old copy.
 /// </summary>
 /// <remarks>
 /// A start is on disk before any of its frames is accepted. The numbers are stored with the next commit, whatever that
@@ -32,7 +32,7 @@ internal sealed class SeenDisks
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
 
     /// <summary>
-    /// Whether this node has recorded the given disk and its newest start for the peer. The record is on disk, unless
+    /// Whether this node has recorded the given disk and its latest boot for the peer. The record is durable, unless
     /// this node has no vote.
     /// </summary>
     public bool IsKnown(NodeId peer, Guid disk, StartHistory starts) =>
@@ -40,8 +40,8 @@ internal sealed class SeenDisks
         && entry.Value.Boot == starts.Boot && entry.Value.Start == starts.Current.Id;
 
     /// <summary>
-    /// Why a disk with these starts cannot be the one that this replica remembers; null if it can, or if nothing is
-    /// remembered of it.
+    /// Explains how a peer disk's boot history conflicts with what this replica remembers of that disk; null if there
+    /// is no conflict, or nothing is remembered.
     /// </summary>
     public string? Contradiction(NodeId peer, Guid disk, StartHistory starts) =>
         Of(peer) is { } seen && seen.Disk == disk ? starts.Contradicts(seen) : null;
@@ -59,7 +59,7 @@ internal sealed class SeenDisks
         return null;
     }
 
-    /// <summary>Remembers the newest start of a peer, unless it contradicts what is known.</summary>
+    /// <summary>Records the latest boot of a peer's disk, unless that contradicts what is known.</summary>
     /// <param name="isDurable">
     /// Whether to store the start. A node without a vote keeps it in memory, and leaves its folder untouched.
     /// </param>
@@ -138,7 +138,7 @@ internal sealed class SeenDisks
 
         public PeerStart Value => start with { Seen = Volatile.Read(ref _seen) };
 
-        /// <summary>Whether the peer's start is recorded, even if its latest change number is not.</summary>
+        /// <summary>Whether the peer's boot is recorded, even if its latest change number is not.</summary>
         public bool IsStored
         {
             get => _isStored;

@@ -15,7 +15,7 @@ internal sealed class VoteCheck(NodeId self, Guid disk, TimeSpan wait, TimeProvi
 
     public bool IsOver => _isOver;
 
-    /// <summary>A peer with this disk has answered a hello of this process.</summary>
+    /// <summary>Records that a peer with the given disk has answered this process's handshake.</summary>
     public void Answered(NodeId peer, Guid peerDisk) => _answered[peer] = peerDisk;
 
     /// <summary>Ends the check if all nodes have answered, or starts the final wait if a majority has.</summary>

@@ -100,8 +100,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public SeenDisks Seen { get; }
 
     /// <summary>
-    /// The stamp for outgoing frames: this start's id and the last synced change number. Empty if the disk is denied a
-    /// vote.
+    /// The stamp for outgoing frames: the id of this boot and the last synced change number. Empty if the disk is
+    /// denied a vote.
     /// </summary>
     public FrameStamp Stamp => NoVoteReason is null
         ? new(_replica.Store.Identity.Starts.Current.Id, _replica.Store.LastChange)
@@ -195,7 +195,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         _level = level;
     }
 
-    /// <summary>Forms a cluster of one, which needs no hello.</summary>
+    /// <summary>Forms the cluster if this is its only node, since no handshake with a peer will do so.</summary>
     public void Start()
     {
         lock (_gate)
@@ -302,7 +302,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         }
     }
 
-    /// <summary>This disk as a voter; null if it is not one.</summary>
+    /// <summary>This node's entry in the list of voters; null if there is none, or it names another disk.</summary>
     private Voter? Mine => _configuration?.Find(_options.Node) is { } voter && IsMine(voter) ? voter : null;
 
     private bool IsMine(Voter voter) =>
@@ -446,7 +446,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     }
 
     /// <summary>
-    /// Stores a configuration together with the known starts of the peers, and only then begins to use it.
+    /// Stores a configuration together with the latest known boots of the peers, and only then begins to use it.
     /// </summary>
     /// <param name="loss">Why the disk never votes again; null if it may.</param>
     private async Task AdoptAsync(ClusterConfiguration configuration, string? loss)

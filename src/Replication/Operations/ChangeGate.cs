@@ -3,12 +3,12 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Refuses the changes of clients that this node must not begin, and counts those that have no result yet. A removed
-/// node cannot find out what became of them, so it ends them just before its removal.
+/// Refuses clients' changes that this node must not begin, and counts the changes in progress. A node waits for those
+/// before it is removed from the cluster, because afterward it could not learn their outcomes.
 /// </summary>
 public sealed class ChangeGate(ClusterContext cluster)
 {
-    /// <summary>Milliseconds between two looks at the count.</summary>
+    /// <summary>Milliseconds between two checks whether all changes in progress have finished.</summary>
     private const int DrainPause = 5;
 
     /// <summary>
@@ -35,8 +35,8 @@ public sealed class ChangeGate(ClusterContext cluster)
     internal void Leave() => Interlocked.Decrement(ref _count);
 
     /// <summary>
-    /// Refuses changes until the next configuration, or for two rounds if none comes: the node that was about to end
-    /// the change may have failed.
+    /// Refuses new writes and waits for those in progress, before this node is removed. The refusal lasts until the
+    /// next configuration, or for two round timeouts, in case the node that drives the removal has failed.
     /// </summary>
     /// <returns>When no change is open, or after one round.</returns>
     internal async Task DrainAsync(long configurationEpoch)

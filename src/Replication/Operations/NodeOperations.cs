@@ -11,7 +11,7 @@ using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations;
 
-/// <summary>Builds the parts that serve clients and peers, each from those before it.</summary>
+/// <summary>Creates and connects the components that serve a node's reads, writes, listings and transactions.</summary>
 internal sealed class NodeOperations
 {
     public NodeOperations(

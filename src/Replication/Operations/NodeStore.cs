@@ -58,6 +58,11 @@ public sealed class NodeStore : INodeStore
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
 
+    /// <summary>
+    /// Applies one change of a key. <see cref="ChangeDispatcher"/> sends the change to the key's owner, where
+    /// <see cref="KeyOperations"/> passes it to the key's proposer. <c>Batch.Decide</c> in Consensus then decides the
+    /// result: it recognizes retries, checks the condition and computes the new entry.
+    /// </summary>
     public async ValueTask<WriteResult> ChangeAsync(
         Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
     {
@@ -68,6 +73,10 @@ public sealed class NodeStore : INodeStore
         {
             if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+
+            // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter) now,
+            // before queues and forwarding make it stale. Batch.Decide needs the time to tell whether the key would
+            // still remember that attempt (rule R60). RetryChecks has an example.
             if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
             return result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
         }

@@ -6,9 +6,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// What the store keeps in itself, such as the table of silos: keys that no clear touches (rule R50) and that no client
-/// sees (rule R51). For the node's own use: it reads from the replicas and proposes from here, without grains, so it
-/// works before the silo is up.
+/// Reads and writes the store's internal keys, such as the table of silos, which survive a clear (rule R50) and are
+/// hidden from clients (rule R51). It uses no grains, so it works before the silo is up.
 /// </summary>
 /// <remarks>
 /// Names are without the prefix of system keys. Every call ends within the timeout of an operation

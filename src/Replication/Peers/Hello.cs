@@ -5,7 +5,10 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>How two nodes introduce themselves before they open a stream: node, disk and cluster.</summary>
+/// <summary>
+/// The handshake message that two nodes exchange before they open a stream. It names the sender, its disk and its
+/// cluster.
+/// </summary>
 /// <param name="Configured">
 /// The node names in the sender's cluster file. Only nodes with the same list form a cluster.
 /// </param>

@@ -12,16 +12,16 @@ internal interface ILocalIdentity
     /// <summary>Whether this node neither votes nor serves until other nodes are upgraded (rule R146).</summary>
     bool AwaitsUpgrade => false;
 
-    /// <summary>The current hello of this node, without what it has seen of the receiver.</summary>
+    /// <summary>This node's current handshake message, without what it has seen of the receiver's disk.</summary>
     Hello Hello { get; }
 
-    /// <summary>The stamp for an outgoing frame: this start's id and the last synced change number.</summary>
+    /// <summary>The stamp for an outgoing frame: the id of this boot and the last synced change number.</summary>
     FrameStamp Stamp { get; }
 
-    /// <summary>The current hello to a peer, with what this node has seen of the disk of the peer.</summary>
+    /// <summary>This node's current handshake message for a peer, with what it has seen of that peer's disk.</summary>
     Hello HelloTo(NodeId peer);
 
-    /// <summary>Processes the hello of a peer.</summary>
+    /// <summary>Processes the handshake message of a peer.</summary>
     /// <param name="isAnswer">The peer answered a hello of this process.</param>
     /// <returns>Completes when the start of the peer is on disk, so that its frames may be accepted (R38).</returns>
     /// <exception cref="IOException">The start could not be stored.</exception>

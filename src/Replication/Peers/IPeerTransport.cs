@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>The transport to one peer.</summary>
 internal interface IPeerTransport : IDisposable
 {
-    /// <summary>Exchanges hellos.</summary>
+    /// <summary>Sends this node's handshake message, and returns the peer's.</summary>
     /// <exception cref="IOException">
     /// The peer does not answer, or is not a node. An HttpRequestException may be thrown instead.
     /// </exception>

@@ -23,7 +23,7 @@ internal sealed class PeerConnection(
     private long _switchedAt;
 
     /// <summary>
-    /// Whether the peer answered the last hello. That is the only sign of life from a peer to which no stream is
+    /// Whether the peer answered the last handshake. That is the only sign of life from a peer to which no stream is
     /// opened.
     /// </summary>
     public bool HasGreeted => _hasGreeted;
@@ -52,7 +52,7 @@ internal sealed class PeerConnection(
         }
     }
 
-    /// <summary>Exchanges hellos now, beside the stream.</summary>
+    /// <summary>Performs a new handshake with the peer, independently of the open stream.</summary>
     /// <param name="invited">See <see cref="Hello.Invites"/>.</param>
     /// <returns>Null if the peer does not answer.</returns>
     public async Task<Hello?> GreetAsync(Guid? invited = null)

@@ -17,7 +17,9 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
     /// <summary>The links to all peers, in the order of their names.</summary>
     public ImmutableArray<PeerLink> All => _current.Peers;
 
-    /// <summary>The link to the replica of this process, and then <see cref="All"/>.</summary>
+    /// <summary>
+    /// All links: first the one to this process's own replica, and then those to the peers in name order.
+    /// </summary>
     public ImmutableArray<IReplicaLink> WithOwn => _current.WithOwn;
 
     /// <returns>Null for this node, and for one without an address.</returns>

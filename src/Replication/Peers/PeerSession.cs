@@ -23,7 +23,9 @@ internal sealed class PeerSession(
     /// <summary>The number of requests received.</summary>
     public long Heard => Volatile.Read(ref _heard);
 
-    /// <summary>See <see cref="FrameSender.Writes"/>.</summary>
+    /// <summary>
+    /// A counter that is odd while replies are being written to the stream; see <see cref="FrameSender.Writes"/>.
+    /// </summary>
     public long Writes => _sender.Writes;
 
     /// <returns>Completes when the stream has ended, from either side.</returns>

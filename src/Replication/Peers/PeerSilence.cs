@@ -5,7 +5,7 @@ internal sealed class PeerSilence(TimeProvider time)
 {
     private long _heardAt;
 
-    /// <summary>When the oldest request was sent since the last reply; 0: no reply is outstanding.</summary>
+    /// <summary>When the first request after the peer's last reply was sent; 0: no reply is outstanding.</summary>
     private long _askedAt;
 
     /// <summary>

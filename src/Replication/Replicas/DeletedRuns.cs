@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Replicas;
 /// </remarks>
 internal sealed class DeletedRuns
 {
-    /// <summary>The most rows up to which runs are merged.</summary>
+    /// <summary>The most rows that a run of deleted keys may reach by merging with a neighbor.</summary>
     public const int LongestRun = 256;
 
     /// <summary>
@@ -264,7 +264,7 @@ internal sealed class DeletedRuns
     private int IndexOf(string key) =>
         EndingAbove(key) is var at && at < _runs.Count && _runs[at].Span.Contains(key) ? at : -1;
 
-    /// <summary>The index of the first run that ends above the text.</summary>
+    /// <summary>The index of the first run of deleted keys that ends after the given key.</summary>
     private int EndingAbove(string text)
     {
         var low = 0;

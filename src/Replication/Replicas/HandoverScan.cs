@@ -37,7 +37,8 @@ internal static class HandoverScan
     }
 
     /// <summary>
-    /// The highest ballot and revision among all rows, the floor, the share promises and the seal (rule R74).
+    /// The highest ballot and revision that this replica has stored or promised, including erased rows and promises
+    /// that cover many keys (rule R74).
     /// </summary>
     public static PeerReply Highest(IAcceptorStore store)
     {

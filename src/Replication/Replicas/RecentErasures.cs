@@ -9,7 +9,9 @@ namespace OrleansKv.Replication.Replicas;
 /// <remarks>Thread-safe. Evicted in two generations: when the newer one is full, the older one is dropped.</remarks>
 internal sealed class RecentErasures
 {
-    /// <summary>Tombstones in a generation: more than the erasers of all voters have in flight.</summary>
+    /// <summary>
+    /// How many erased tombstones each of the two generations holds: more than all voters erase at one time.
+    /// </summary>
     internal const int Capacity = 8192;
 
     private readonly Lock _gate = new();

@@ -52,7 +52,7 @@ public sealed class Replica : IDisposable
     /// </summary>
     private readonly bool _isLost;
 
-    /// <summary>The content of the current commit, with its replies, which are sent after the commit.</summary>
+    /// <summary>The work in the current commit, with the replies to send once the commit is durable.</summary>
     private readonly List<(ReplicaWork Work, Reply Reply)> _replies = [];
 
     /// <summary>The pauses for backups that begin after the current commit. Only the writer thread uses them.</summary>
@@ -271,7 +271,9 @@ public sealed class Replica : IDisposable
         return done.Task;
     }
 
-    /// <summary>Stores a copy that a majority was seen to hold, even below a promise (rule R147).</summary>
+    /// <summary>
+    /// Stores an entry that a majority was seen to hold, even if this replica has promised a higher ballot (rule R147).
+    /// </summary>
     /// <param name="provenSince">See <see cref="ReplicaWork.ProvenSince"/>.</param>
     internal Task<Reply> LearnAsync(Request.Accept chosen, long configuration, int provenSince)
     {

@@ -5,7 +5,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Work for the writer: a request, or an addition to the commit. It gets exactly one reply.
+/// An item in the queue of the replica's writer: a consensus request, or a callback that adds data to the next disk
+/// commit. Each item gets exactly one reply.
 /// </summary>
 /// <param name="ConfigurationEpoch">The configuration epoch of the sender of the request.</param>
 internal readonly record struct ReplicaWork(

@@ -22,7 +22,8 @@ internal sealed class SnapshotBlock(IRows snapshot, PeerRequest.Block request)
     private long _highest;
 
     /// <summary>
-    /// How much has been read: of rows with an entry in the current clear epoch, and of all other rows.
+    /// The rows and bytes read so far, counted separately for rows with an entry in the current clear epoch and for all
+    /// others.
     /// </summary>
     private (int Rows, int Bytes) _current, _others;
 

@@ -2,34 +2,41 @@ namespace OrleansKv.Replication.SlowNodes;
 
 /// <summary>
 /// Decides from a series of samples whether one delay, such as the time that a peer takes to answer, is much longer
-/// than at a majority of the nodes. It accuses quickly and acquits slowly. Time is counted in sampling intervals, of
-/// half a second by default.
+/// than at a majority of the nodes. It marks a node as slow quickly, and clears the mark slowly. Time is counted in
+/// sampling intervals, of half a second by default.
 /// </summary>
 /// <param name="minimum">Delays up to this many microseconds are never worth moving keys for.</param>
 internal sealed class DelayJudge(long minimum)
 {
-    /// <summary>By how much a slow sample exceeds that of the majority. Load delays all nodes about equally.</summary>
+    /// <summary>
+    /// A sample is slow if it exceeds the majority's delay by this factor. Mere load delays all nodes about equally.
+    /// </summary>
     private const int Factor = 4;
 
     /// <summary>The number of samples that are judged together.</summary>
     private const int Window = 10;
 
-    /// <summary>Slow samples that convict. One pause yields at most four before and after it is suspected.</summary>
+    /// <summary>
+    /// How many slow samples in the window mark a node as slow. A single pause of a process yields at most four.
+    /// </summary>
     private const int ToConvict = 5;
 
     /// <summary>
-    /// Samples that keep a conviction up. Half the delay is enough for these, or the verdict would flap.
+    /// How many samples in the window must exceed half the slow threshold for a node to stay marked as slow. With the
+    /// full threshold, the verdict would flap.
     /// </summary>
     private const int ToUphold = 3;
 
     /// <summary>
-    /// Healthy intervals before an acquittal. They double with each relapse, because a node may look healthy only as
-    /// long as it has no keys.
+    /// How many healthy intervals it takes until a node no longer counts as slow. The number doubles with each relapse,
+    /// because a node may look healthy only as long as it owns no keys.
     /// </summary>
     private const int FirstProbation = 20;
     private const int LongestProbation = 32 * FirstProbation;
 
-    /// <summary>Healthy intervals after which earlier convictions are forgotten.</summary>
+    /// <summary>
+    /// The number of healthy intervals after which becoming slow again no longer counts as a relapse.
+    /// </summary>
     private const int Memory = 2 * LongestProbation;
 
     /// <summary>The latest samples, each as a multiple of the longest delay that was acceptable at its time.</summary>
@@ -40,13 +47,13 @@ internal sealed class DelayJudge(long minimum)
 
     public bool IsSlow => _healthyFor < _probation;
 
-    /// <summary>Whether the samples of the last intervals still support the conviction.</summary>
+    /// <summary>Whether the node is marked as slow, and recent samples still confirm that.</summary>
     public bool IsAcute => IsSlow && _healthyFor < Window / 2;
 
     /// <summary>Whether nothing was measured for a whole window.</summary>
     public bool IsIdle => _unsampledFor >= Window;
 
-    /// <summary>Called once in each interval.</summary>
+    /// <summary>Adds a sample and updates the verdict. Called once in each interval.</summary>
     /// <param name="delay">In microseconds; null if there was nothing to measure.</param>
     /// <param name="ofMajority">
     /// The delay within which a majority stays; null if too few nodes are left to tell.

@@ -15,11 +15,17 @@ namespace OrleansKv.Replication.SlowNodes;
 internal sealed class SlowNodeDetector(
     ClusterContext cluster, PeerLinks links, RowFetcher rows, CommitMonitor commits, Func<bool> isFilling, ILogger log)
 {
-    /// <summary>The longest harmless delays, in thousandths of the suspicion: by default, in milliseconds.</summary>
+    /// <summary>
+    /// The longest ping delay that never counts as slow, in thousandths of <c>timing.suspicion</c> (milliseconds by
+    /// default). The next constant is the same limit for disk reads.
+    /// </summary>
     private const long HarmlessAnswer = 50;
     private const long HarmlessRead = 5;
 
-    /// <summary>An owner does not wait for its own commit, which matters only once its rows are far behind.</summary>
+    /// <summary>
+    /// The longest disk commit that never counts as slow, in thousandths of <c>timing.suspicion</c>. It is high because
+    /// an owner does not wait for its own commits; they matter only once its rows are far behind.
+    /// </summary>
     private const long HarmlessCommit = 500;
 
     /// <summary>
@@ -28,7 +34,10 @@ internal sealed class SlowNodeDetector(
     /// </summary>
     private const long AssumedDiskDelay = 12_500;
 
-    /// <summary>Intervals without a majority after which a peer is cut off. One that starts lacks it briefly.</summary>
+    /// <summary>
+    /// For how many sampling intervals a peer must lack a majority to count as cut off. A starting peer lacks one
+    /// briefly.
+    /// </summary>
     private const int CutOffAfter = 3;
 
     /// <summary>The lock for the judges and the verdict.</summary>
@@ -41,7 +50,7 @@ internal sealed class SlowNodeDetector(
     private readonly Dictionary<NodeId, long> _withoutMajority = [];
     private volatile SpeedReport _report = new();
 
-    /// <summary>What this node tells its peers.</summary>
+    /// <summary>The speed measurements that this node sends to its peers.</summary>
     public SpeedReport Report => _report with { LacksMajority = cluster.Replicas.LacksMajority };
 
     /// <summary>The time between two samples. Even an idle link is pinged that often.</summary>

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// The watches that have one <see cref="Watching.Interest"/>. Those that have delivered everything sleep here until a
-/// change concerns them (rule R153). Guarded by the lock of the <see cref="ChangeFeed"/>.
+/// A group of watches with the same prefix and filter (<see cref="Watching.Interest"/>). Those that have delivered
+/// everything sleep here until a change concerns them (rule R153). Guarded by the lock of the <see cref="ChangeFeed"/>.
 /// </summary>
 /// <param name="feedEnd">
 /// The feed's current change number. The audience knows nothing about the changes up to it.

@@ -8,7 +8,7 @@ internal sealed class AudienceIndex(WatcherTurns turns)
 {
     private readonly Dictionary<string, List<Audience>> _byPrefix = new(StringComparer.Ordinal);
 
-    /// <summary>The number of audiences, by the length of their prefix.</summary>
+    /// <summary>The number of groups of watches for each prefix length.</summary>
     private readonly SortedList<int, int> _lengths = [];
     private readonly DeliveredValues.Budget _budget = new();
 

@@ -36,7 +36,10 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
     /// <summary>The pages that were read from the disk so far.</summary>
     public long Reads => Volatile.Read(ref _reads);
 
-    /// <summary>The next changes that an interest covers, after a position below the replica's last change.</summary>
+    /// <summary>
+    /// Reads the next page of changes that match a watch's prefix. The position must be below the replica's last change
+    /// number.
+    /// </summary>
     public async ValueTask<FeedPage> AfterAsync(long position, Interest interest, CancellationToken cancellation)
     {
         var page = Find(position) ?? await ReadInTurnAsync(position, cancellation);
@@ -142,7 +145,9 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
         return page;
     }
 
-    /// <summary>The changes after one number and up to another.</summary>
+    /// <summary>
+    /// A cached page of this replica's changes, with change numbers above <c>Since</c> and up to <c>End</c>.
+    /// </summary>
     /// <param name="ByKey">Sorted by key, so that a watcher examines only those with its prefix.</param>
     private sealed record CachedPage(long Since, long End, Changed[] ByKey, int Bytes)
     {

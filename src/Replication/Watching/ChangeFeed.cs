@@ -70,7 +70,8 @@ internal sealed class ChangeFeed(
     public int Watchers => Volatile.Read(ref _readers);
 
     /// <summary>
-    /// The number of the latest entry begun in <see cref="Watermarks"/>. All later ones have higher numbers.
+    /// The sequence number of the latest watermark, a record of how far catch-up had got (see
+    /// <see cref="Watermarks"/>). All later ones have higher numbers.
     /// </summary>
     public long WatermarkNumber
     {
@@ -175,7 +176,7 @@ internal sealed class ChangeFeed(
         return page with { Changes = [.. page.Changes.Take(WatcherPage)], End = page.Changes[WatcherPage - 1].Change };
     }
 
-    /// <summary>The changes that an interest covers, after one number and up to a slightly higher one.</summary>
+    /// <summary>Reads the changes that match a watch's prefix, within a short range of change numbers.</summary>
     public async ValueTask<List<Changed>> BetweenAsync(
         long since, long upTo, Interest interest, CancellationToken cancellation)
     {
@@ -250,7 +251,10 @@ internal sealed class ChangeFeed(
     /// <summary>Wakes the feed's loop after a commit. Called on the writer thread.</summary>
     private void Wake(StoreBatch committed) => _wake.Writer.TryWrite(true);
 
-    /// <summary>Reads the store to its end. A watermark is set only if nothing was stored meanwhile.</summary>
+    /// <summary>
+    /// Reads the store's new changes into the feed. The catch-up progress is recorded with them only if nothing was
+    /// stored during the last read.
+    /// </summary>
     private void ReadNew()
     {
         long number;
@@ -294,7 +298,8 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>
-    /// Reads the changed keys once for an audience that skips puts, so that a renewal wakes none of its watchers.
+    /// Reads the changed keys once for a group of watches that skip puts, so that a put of an unchanged value wakes
+    /// none of them.
     /// </summary>
     private async Task ScreenAsync(Audience audience)
     {

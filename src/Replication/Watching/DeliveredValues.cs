@@ -6,8 +6,9 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Remembers which watches of an audience hold a key's value, that is, delivered it in their last event for the key
-/// (rule R156). A key has one digest, and one bit for each watch. Forgetting is always safe: it costs one more event.
+/// Remembers which watches of a group last delivered a key's current value, so that they can skip puts of the same
+/// value (rule R156). A key has one digest, and one bit for each watch. Forgetting is always safe: it costs one more
+/// event.
 /// </summary>
 /// <param name="allowsGaps">Whether a value stays held across revisions that were never examined.</param>
 internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allowsGaps)
@@ -17,7 +18,10 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
     /// </summary>
     private const int MaxKeys = 65_536;
 
-    /// <summary>The memory for all audiences of a node. Renewals of keys that do not fit are delivered.</summary>
+    /// <summary>
+    /// A node's total memory for tracking delivered values. For keys that do not fit, even puts of an unchanged value
+    /// are delivered.
+    /// </summary>
     private const int MaxBytes = 64 * 1024 * 1024;
 
     /// <summary>The memory of a tracked key, not counting its strings and its bit for each watch.</summary>
@@ -52,7 +56,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
             }
     }
 
-    /// <summary>Notes a chosen put that the feed has read, and finds the watches for which it is no renewal.</summary>
+    /// <summary>Finds the watches that must deliver a chosen put, because its value may be new to them.</summary>
     /// <returns>A bit for each watch, which is set if the watch must deliver the put; null if none must.</returns>
     public BitArray? Screen(Key key, ScreenedPut put)
     {
@@ -94,7 +98,9 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
         return ValuePrint.Of(entry);
     }
 
-    /// <summary>Notes that a revision has a value.</summary>
+    /// <summary>
+    /// Finds the watches that have already delivered this revision's value, and records that the revision has it.
+    /// </summary>
     /// <returns>The watches for which the revision is a renewal; null if there are none.</returns>
     private Holders? Examine(Key key, ValuePrint? value, long revision)
     {
@@ -125,7 +131,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
         if (_keys.Remove(key, out var holders)) budget.Add(-holders.Bytes);
     }
 
-    /// <summary>The bytes that all audiences of a node use.</summary>
+    /// <summary>Counts the memory that all watches of a node use to track delivered values.</summary>
     internal sealed class Budget
     {
         private long _bytes;
@@ -134,7 +140,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
         public long Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
     }
 
-    /// <summary>The watches that hold one value of a key.</summary>
+    /// <summary>The watches whose last event for a key delivered the given value.</summary>
     private sealed class Holders(ValuePrint value)
     {
         public ValuePrint Value => value;
@@ -157,7 +163,9 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
     }
 }
 
-/// <summary>A chosen put that the feed has read for an audience.</summary>
+/// <summary>
+/// The revision and value digest of a chosen put, which the feed has read to decide which watches to wake.
+/// </summary>
 /// <param name="Value">Null for an audience that skips all puts, and so compares no values.</param>
 internal readonly record struct ScreenedPut(long Revision, ValuePrint? Value);
 

@@ -23,7 +23,9 @@ internal sealed class RecentChanges(int capacity)
         this[_next++] = changed;
     }
 
-    /// <summary>The first changes that an interest covers, after one number and up to another.</summary>
+    /// <summary>
+    /// The oldest changes that match a watch's prefix within a range of change numbers, up to the limit.
+    /// </summary>
     public List<Changed> Between(long change, long upTo, Interest interest, int limit)
     {
         var (low, high) = (_first, _next);

@@ -17,7 +17,10 @@ internal sealed class WatchCursor
     /// <summary>How many times the store's time had jumped backward at the start or the last resync.</summary>
     private int _stepsBack;
 
-    /// <summary>Watermarks up to this number are not valid for this watch; MaxValue while it is behind.</summary>
+    /// <summary>
+    /// The sequence number after which this watch may use the feed's records of catch-up progress (watermarks);
+    /// MaxValue while the watch is behind.
+    /// </summary>
     private long _watermarksAfter;
 
     public WatchCursor(WatchContext context, Subscription subscription, WatchQuery query, WatchToken start)

@@ -39,7 +39,9 @@ internal sealed class Watermarks
         _watermarks.Add(new(number, end, peers));
     }
 
-    /// <summary>The progress at the newest watermark up to a position; null when there is none.</summary>
+    /// <summary>
+    /// The peers' change numbers that a watcher has covered by reaching a position in the feed; null if unknown.
+    /// </summary>
     public VersionVector? ReachedBy(long position, long after) =>
         _watermarks.FindLast(w => w.End <= position && w.Number > after)?.Peers;
 

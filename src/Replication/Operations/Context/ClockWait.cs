@@ -8,8 +8,8 @@ internal static class ClockWait
     private const int MajorityTimeout = 80;
 
     /// <summary>
-    /// The latest time of the store (rules R47 and R60). It is known once a majority has answered a ping, which is only
-    /// a moment after the first streams were opened, or after the clock of this node was set.
+    /// Waits until the store's time is known, and returns its upper bound (rules R47 and R60). That takes one ping
+    /// answered by a majority, after the first streams are opened or this node's clock is set.
     /// </summary>
     /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
     public static async ValueTask<long?> WaitForClocksAsync(this ClusterContext cluster, Deadline deadline)
@@ -28,8 +28,8 @@ internal static class ClockWait
     }
 
     /// <summary>
-    /// Dates retries that have just arrived (rule R60), once the time of the store is known. Without the wait, every
-    /// retry would count as very old for a moment after this node's own clock was set.
+    /// Sets <see cref="Change.FirstSentAfter"/> of newly arrived retries from their ages (rule R60). It first waits
+    /// until the store's time is known, or every retry would count as very old just after this node's clock was set.
     /// </summary>
     public static async ValueTask<Change[]> DateRetriesAsync(
         this ClusterContext cluster, IEnumerable<Change> changes, Deadline deadline)

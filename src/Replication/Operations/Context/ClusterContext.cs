@@ -6,7 +6,9 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>The parts that all operations of one process share. It only holds them.</summary>
+/// <summary>
+/// Holds the services and state that all operations of one node share, such as its clocks and replica links.
+/// </summary>
 public sealed record ClusterContext
 {
     /// <param name="seed">The seed of the back-offs.</param>
@@ -62,11 +64,14 @@ public sealed record ClusterContext
 
     public ParkedTerms Parked { get; }
 
-    /// <summary>The ids that this node's replica has seen busy keys drop.</summary>
+    /// <summary>
+    /// The operation ids that no longer fit into the entries of busy keys, kept for a while to recognize retries.
+    /// </summary>
     public DroppedIds DroppedIds { get; }
 
     /// <summary>
-    /// The term under which this node writes the keys that hash to it without a prepare each; null until it has one.
+    /// The term that this node has prepared for all keys that hash to it, which saves a prepare per key; null until it
+    /// has one.
     /// </summary>
     public ShareTerm? Share
     {
@@ -88,6 +93,10 @@ public sealed record ClusterContext
 
     internal OpenExecutions Transactions { get; } = new();
 
+    /// <summary>
+    /// This node's cache of the retry log, which also computes when a retry's first attempt was sent. The log itself,
+    /// an immutable <see cref="OrleansKv.Consensus.RetryLog"/>, is in <see cref="RetryLogCopy.Current"/>.
+    /// </summary>
     internal RetryLogCopy RetryLog { get; }
 
     /// <summary>A context whose rounds count by another quorum, or use other links.</summary>

@@ -15,7 +15,9 @@ public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
     /// <summary>The deadline of a round that starts now.</summary>
     public Deadline RoundEnd => new(Now + timing.Round);
 
-    /// <summary>The deadline of an operation whose caller has so many milliseconds left; null if it has none.</summary>
+    /// <summary>
+    /// The deadline of an operation whose caller can wait the given milliseconds; null if no time is left.
+    /// </summary>
     public Deadline? DeadlineIn(long left) => left > 0 ? new(Now + Math.Min(left, timing.Operation)) : null;
 
     /// <summary>The milliseconds that are left; negative once the deadline has passed.</summary>
@@ -23,7 +25,7 @@ public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
 
     public bool IsPast(Deadline deadline) => Until(deadline) <= 0;
 
-    /// <summary>Calls back just after the deadline, unless the result is disposed first.</summary>
+    /// <summary>Starts a timer that calls back just after the deadline. Dispose the timer to cancel the call.</summary>
     internal ITimer At(Deadline deadline, Action passed) => time.CreateTimer(
         static call => ((Action)call!)(), passed, TimeSpan.FromMilliseconds(Math.Max(0, Until(deadline)) + 1),
         Timeout.InfiniteTimeSpan);

@@ -4,8 +4,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// This node's copy of the history policies (rule R132). It may be used for a lease after a moment at which nothing
-/// newer was chosen. The pongs of a majority renew that lease, so while the policies stay as they are, nothing is read.
+/// This node's cached copy of the history policies (rule R132). The copy is valid under a lease, which is renewed
+/// whenever a majority's answers to pings show no newer version. So unchanged policies cost no reads.
 /// </summary>
 /// <remarks>
 /// The node's own row is no substitute, because it may never be chosen. A lease outlasts a change of the voters: it

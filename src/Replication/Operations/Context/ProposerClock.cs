@@ -3,7 +3,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>Answers the proposers of this node from what it has seen of the clocks.</summary>
+/// <summary>Tells this node's proposers whether the cluster's clocks have jumped or been wrong.</summary>
 internal sealed class ProposerClock(RetryLogCopy retries, ClockAgreement agreement) : IProposerClock
 {
     public bool HasWatchedAllClocks => agreement.HasWatchedAllClocks;

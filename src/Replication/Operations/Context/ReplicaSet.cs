@@ -22,7 +22,9 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     /// <summary>The quorum of the current configuration. A round must read it once only.</summary>
     public Quorum Quorum => terms.Quorum;
 
-    /// <summary>The link to this node's replica, even if it has no vote; then those to all other voters.</summary>
+    /// <summary>
+    /// The links for a round: first to this node's replica, even if it has no vote, and then to all other voters.
+    /// </summary>
     public ImmutableArray<IReplicaLink> Links => LinksOf(Quorum);
 
     /// <summary>Whether a majority is reachable, as far as this node knows.</summary>
@@ -64,10 +66,10 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
 
     internal bool Avoids(IReplicaLink link) => Slow.Contains(link.Node) && Avoided.Contains(link.Node);
 
-    /// <summary><see cref="Links"/> for a round that counts by this quorum.</summary>
+    /// <summary>The links to this node's replica and to the other voters of the given quorum.</summary>
     public ImmutableArray<IReplicaLink> LinksOf(Quorum quorum) => VotersOf(quorum).Links;
 
-    /// <summary>The nodes of those <see cref="Links"/> for which something holds.</summary>
+    /// <summary>The nodes whose <see cref="Links"/> satisfy a predicate.</summary>
     public NodeSet Where(Func<IReplicaLink, bool> holds)
     {
         var nodes = default(NodeSet);
@@ -110,7 +112,9 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
         return false;
     }
 
-    /// <summary>A request whose answer counts in the current configuration only (rule R45).</summary>
+    /// <summary>
+    /// Wraps a request with the current configuration epoch, so that a replica in another one refuses it (rule R45).
+    /// </summary>
     internal PeerRequest Ask(Request request) =>
         new PeerRequest.Protocol(request) { ConfigurationEpoch = terms.ConfigurationEpoch };
 

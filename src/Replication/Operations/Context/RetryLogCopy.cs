@@ -4,8 +4,8 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// This node's copy of the <see cref="RetryLog"/> (rules R104 to R107). While clients retry nothing, a change only
-/// looks at the copy.
+/// This node's cache of the cluster's <see cref="RetryLog"/> (rules R104 to R107). It also computes when a retry's
+/// first attempt was sent. While clients retry nothing, a change only consults this cache.
 /// </summary>
 internal sealed class RetryLogCopy(
     ITermSource terms, OperationClock clock, StoreTime storeTime, ClockSteps steps, PauseDetector pauses,
@@ -22,12 +22,12 @@ internal sealed class RetryLogCopy(
     private volatile Copy _copy = new(RetryLog.Empty, null);
     private long _refused;
 
-    /// <summary>The newest version that this node has read, however long ago.</summary>
+    /// <summary>The newest version of the retry log that this node has read, however long ago.</summary>
     public RetryLog Last => _copy.Log;
 
     /// <summary>
-    /// The copy, if it is recent enough to use; otherwise null. An entry shows that a copy lacks a retry, but with an
-    /// old copy that entry may have been erased since (rule R107).
+    /// The cached retry log, or null if it was read too long ago. Normally a key's entry reveals that the cache lacks a
+    /// retry, but after that long the entry may have been erased (rule R107).
     /// </summary>
     public RetryLog? Current =>
         _copy is (var log, { } readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
@@ -37,8 +37,8 @@ internal sealed class RetryLogCopy(
     public int Count => Last.CountAt(ExpiryTime);
 
     /// <summary>
-    /// The time by which notes and their segments expire. After a clock step, none does until all that were written
-    /// before it have had their five minutes (rule R150).
+    /// The current time for the purpose of expiring the retry log's notes and segments. It is 0 for about five minutes
+    /// after a clock jump, so that none expires early (rule R150).
     /// </summary>
     public long ExpiryTime
     {
@@ -63,7 +63,7 @@ internal sealed class RetryLogCopy(
     /// </summary>
     public Lanes<bool, Waiter> Waiting { get; } = new();
 
-    /// <summary>The result of a retry that cannot be noted.</summary>
+    /// <summary>The refusal of a retry for which the retry log has no room.</summary>
     public WriteResult Full => new WriteResult.NotApplied(
         (Problem is null ? "The disks were full." : $"Clients have retried {Count:N0} changes within five minutes.")
         + " This retry was not applied, but its first attempt may still be: retry later.")
@@ -76,7 +76,10 @@ internal sealed class RetryLogCopy(
         return result;
     }
 
-    /// <summary>Keeps the later of two versions, which is as recent as the later of the two reads.</summary>
+    /// <summary>
+    /// Caches a version of the retry log, unless a newer one is cached. Either way, the cache's age then counts from
+    /// the later of the two reads.
+    /// </summary>
     /// <param name="readAt">When the read of its head began, on <see cref="OperationClock.Now"/>.</param>
     public void Keep(RetryLog log, long readAt)
     {
@@ -93,8 +96,9 @@ internal sealed class RetryLogCopy(
     }
 
     /// <summary>
-    /// Turns the age of a retry that has just arrived into the time after which its first attempt was sent, by the
-    /// clocks of a majority (rule R60). If it says when a node received that attempt, no delay has to be assumed.
+    /// Sets <see cref="Change.FirstSentAfter"/> of a newly arrived retry from its age, by the clocks of a majority
+    /// (rule R60). A margin for network delay is subtracted, unless the client says when a node received the first
+    /// attempt.
     /// </summary>
     public Change WithSentAfter(Change change)
     {
@@ -130,8 +134,9 @@ internal sealed class RetryLogCopy(
     }
 
     /// <summary>
-    /// Whether the date of a retry cannot be trusted (rule R148). After a step back, another attempt is recorded with a
-    /// time before that date, and would seem to be ruled out. The node that dated it may also have missed a step.
+    /// Whether a clock jump makes a retry's <see cref="Change.FirstSentAfter"/> unreliable (rule R148). After a jump
+    /// back, another attempt is recorded with an earlier time, and would seem to be ruled out. The node that computed
+    /// the time may also have missed a jump.
     /// </summary>
     public bool MayBeMisdated(Change change)
     {
@@ -145,7 +150,10 @@ internal sealed class RetryLogCopy(
     public Change WithoutDoubtfulDate(Change change) =>
         MayBeMisdated(change) ? change with { FirstSentAfter = Change.SentLongAgo, AbsentUpTo = 0 } : change;
 
-    /// <summary>Whether the time stepped within so many milliseconds, here or at a node that saw it later.</summary>
+    /// <summary>
+    /// Whether the store's time has jumped within the given milliseconds, plus a margin for nodes that saw the jump
+    /// later.
+    /// </summary>
     public bool MayHaveStepped(long milliseconds) => steps.HasSteppedWithin(milliseconds + AgeSlack);
 
     /// <summary>

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>The random numbers of a node, such as back-offs, so that one seed repeats it. Thread-safe.</summary>
+/// <summary>A node's source of random numbers, as for back-offs. One seed reproduces them all. Thread-safe.</summary>
 public sealed class Seeds(int seed) : Random(seed)
 {
     private readonly Lock _gate = new();

@@ -24,7 +24,9 @@ internal sealed class VoterLinks
     /// <inheritdoc cref="ReplicaSet.Links"/>
     public ImmutableArray<IReplicaLink> Links { get; }
 
-    /// <summary>The clocks that give the time: until a change has ended, those of the old voters (rule R46).</summary>
+    /// <summary>
+    /// The clocks whose median is the store's time. During a change of voters, these are the old voters' (rule R46).
+    /// </summary>
     public ImmutableArray<IVoterClock> Clocks { get; }
 
     public bool IsFor(Quorum quorum, ImmutableArray<IReplicaLink> listed) =>

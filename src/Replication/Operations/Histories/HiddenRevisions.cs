@@ -5,8 +5,8 @@ using OrleansKv.Replication.Operations.Proposing;
 namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>
-/// Trims the revisions that the policies hide, without waiting for the background: a policy that keeps more would show
-/// them again (rule R145).
+/// Removes the revisions that the current history policies no longer allow, without waiting for the background trim.
+/// Otherwise a more generous policy would make them visible again (rule R145).
 /// </summary>
 /// <remarks>A log of earlier policies would make the change quicker, but needs a new stored format.</remarks>
 internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations operations, IHistoryStore histories)

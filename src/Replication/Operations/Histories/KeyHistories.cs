@@ -113,7 +113,9 @@ internal sealed class KeyHistories(
         ? Task.FromResult<ProvenEntry?>(new(chosen))
         : VisibleAsync(candidate.Key, cluster.Clock.Deadline);
 
-    /// <summary>The entry that a get would show: it sees through a lock, and an overdue value expires first.</summary>
+    /// <summary>
+    /// Reads a key's entry as a get would: a transaction lock is resolved, and an expired value is deleted first.
+    /// </summary>
     /// <returns>Null if no majority answered in time.</returns>
     private async Task<ProvenEntry?> VisibleAsync(Key key, Deadline deadline)
     {

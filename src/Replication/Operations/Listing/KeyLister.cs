@@ -17,7 +17,9 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// <summary>Concurrent reads for one page at first, and after large values: each may have 1 MiB.</summary>
     private const int ParallelLarge = 4;
 
-    /// <summary>Bytes of values after which the next reads are fewer.</summary>
+    /// <summary>
+    /// The total size of the values from one group of reads above which the next group runs fewer reads concurrently.
+    /// </summary>
     private const int Large = 256 * 1024;
 
     /// <summary>The factor by which the number of candidates grows after a round that did not fill the page.</summary>

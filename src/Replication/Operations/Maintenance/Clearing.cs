@@ -6,9 +6,9 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
-/// Deletes everything: reads the highest clear epoch at a majority and installs the next at a majority.
-/// A repetition within one request installs the same number; otherwise it would delete what was written after the
-/// clear took effect. Retried in several requests, it does so too, if each of them names the epoch to clear.
+/// Deletes all ordinary keys, by reading the highest clear epoch from a majority and installing the next one. A
+/// repeated attempt installs the same epoch, or it would delete what was written after the clear. Separate requests get
+/// that guarantee if each names the epoch to clear.
 /// </summary>
 /// <remarks>
 /// With a revision floor, the first round raises the floors of the replicas and gets their epochs from the same

@@ -7,8 +7,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
-/// Raises the revision floor without deleting anything, so that keys which are created afterward begin above it (rules
-/// R115 and R116). It works page by page, and any node can continue from a cursor or repeat a page.
+/// Raises the revision floor, the revision above which newly created keys begin, without deleting anything (rules R115
+/// and R116). It works page by page, and any node can continue from a cursor or repeat a page.
 /// </summary>
 /// <param name="prefix">
 /// The keys whose tombstones are raised to the floor: ordinary ones, or those of an application.
@@ -68,8 +68,9 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     }
 
     /// <summary>
-    /// Keeps sending the floor to a node until it has it. A node that was away may still create keys below the floor
-    /// under its old term. The others refuse them, but a prepare adopts them from its own replica.
+    /// Keeps sending the new lower bound for revisions to a node until it is stored there. A node that was away may
+    /// still create keys below that bound under its old term. The others refuse them, but a prepare adopts them from
+    /// the node's own replica.
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {
@@ -86,8 +87,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     private bool IsInRange(string key) => key.StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Finds a ballot above every term that may not know the floor. Each replica first raises its floor, and then names
-    /// the highest ballot that it has promised.
+    /// Finds a ballot above every term that may not know the new lower bound for revisions. Each replica first stores
+    /// the bound, and then reports the highest ballot that it has promised.
     /// </summary>
     private async Task<Ballot?> FindSealAsync(Quorum quorum)
     {
@@ -99,7 +100,9 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
         return answers?.Replies.Max(highest => highest.Of.Ballot).Seal();
     }
 
-    /// <summary>Raises the revision of a deleted or expired key to the floor (rule R116).</summary>
+    /// <summary>
+    /// Raises the revision of a deleted or expired key to the new lower bound for revisions (rule R116).
+    /// </summary>
     /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
     private async Task<bool> RaiseTombstoneAsync(Key key)
     {

@@ -8,8 +8,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// The in-memory state of a key that is in use, which its grain holds: the key's proposer, and the value that it last
-/// found in this node's replica. It is the key's entry in the <see cref="ProposerCache"/>.
+/// The in-memory state of a key that is in use: its proposer, and the value last read from this node's replica. The
+/// key's grain holds this state, which is also the key's entry in the <see cref="ProposerCache"/>.
 /// </summary>
 public sealed class ActiveKey
 {
@@ -49,7 +49,10 @@ public sealed class ActiveKey
     /// </summary>
     internal int HeldBytes => Math.Max(Proposer.HeldBytes, _held.Entry?.Bytes ?? 0);
 
-    /// <summary>Called by the grain: passes an operation to the proposer, unless the node has taken it back.</summary>
+    /// <summary>
+    /// Passes an operation from the grain to the proposer, unless the node has stopped waiting for the grain and
+    /// submitted the operation itself.
+    /// </summary>
     public void Propose(ProposerCall proposal)
     {
         if (_hasEnded || !proposal.TryBegin()) return;

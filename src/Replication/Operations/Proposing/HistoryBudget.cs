@@ -112,7 +112,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
 
         public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>The calls that have joined it and not left. Under the lock.</summary>
+        /// <summary>The number of calls that currently share this turn to write. Guarded by the lock.</summary>
         public int Calls { get; set; }
     }
 }

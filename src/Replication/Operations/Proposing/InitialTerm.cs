@@ -13,7 +13,8 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     private volatile bool _isTaken;
 
     /// <summary>
-    /// The share term at the proposer's last operation. A proposer that outlives it claims the next one.
+    /// The term that this node had prepared for all its keys, as of the proposer's last operation. When that term is
+    /// replaced, the proposer claims the new one.
     /// </summary>
     private volatile ShareTerm? _share;
 

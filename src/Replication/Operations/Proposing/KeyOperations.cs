@@ -219,7 +219,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
             : cluster.Refusals.Unanswered;
 
-    /// <summary>Notes that the change has been sent by now (rule R60).</summary>
+    /// <summary>Returns the change with <see cref="Change.LastSentBy"/> set to the present time (rule R60).</summary>
     private static Change Stamped(Change change, long now) => change with { LastSentBy = new(now) };
 
     /// <summary>

@@ -19,8 +19,8 @@ internal static class LockResolver
     private static readonly int[] Pauses = [2, 8];
 
     /// <summary>
-    /// Asks the execution's own node to abort it: that node holds the term of the slot, and releases all its keys. If
-    /// the request is lost, the waiter aborts the execution by its age.
+    /// Asks the node that runs a transaction to abort it. That node holds the term of the commit record, and releases
+    /// all the transaction's keys. If the request is lost, the waiter aborts the transaction after a timeout.
     /// </summary>
     public static void Wound(ClusterContext cluster, SlotExecution execution)
     {
@@ -29,7 +29,8 @@ internal static class LockResolver
     }
 
     /// <summary>
-    /// Releases the lock if its execution is decided. An open one of a suspected node is aborted first.
+    /// Releases a lock if its transaction has committed or aborted. An undecided transaction of a node that seems to be
+    /// down is aborted first.
     /// </summary>
     /// <param name="mustEnd">Whether to abort an open execution even if its node is not suspected.</param>
     /// <returns>Whether the lock is gone.</returns>
@@ -91,7 +92,9 @@ internal static class LockResolver
         return await reader.Task;
     }
 
-    /// <summary>Reads a slot from a majority. Proposing is the last resort, because it disturbs the commit.</summary>
+    /// <summary>
+    /// Reads the key of a commit record from a majority. Proposing is the last resort, because it disturbs the commit.
+    /// </summary>
     /// <returns>Null if no majority answered in time.</returns>
     private static async Task<SlotState?> ReadAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
     {

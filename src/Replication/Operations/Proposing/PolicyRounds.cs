@@ -52,8 +52,8 @@ internal static class PolicyRounds
     }
 
     /// <summary>
-    /// Attaches the key's history policy to a change. A delete must free space on full disks, so there it keeps nothing
-    /// (rule R135). A disk whose node is down for a moment is not full.
+    /// Attaches the key's history policy to a change. On full disks a delete also discards the history, to free space
+    /// (rule R135). A disk whose node is down for a moment does not count as full.
     /// </summary>
     private static Change Covered(ClusterContext cluster, PolicyTable table, Key key, Change change)
     {

@@ -4,10 +4,16 @@ using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
-/// <summary>Reads the retry log into this node's copy, and adds what it lacks (rules R104, R106 and R124).</summary>
+/// <summary>
+/// One refresh of this node's copy of the retry log. It also writes any retries, or the last clear, that the log does
+/// not record yet (rules R104, R106 and R124).
+/// </summary>
 internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need need)
 {
-    /// <summary>Reads of a busy head before this node proposes, which takes the term from the head's owner.</summary>
+    /// <summary>
+    /// How many quorum reads of the retry log's head are tried before reading it by a proposal, which takes the term
+    /// from that key's owner.
+    /// </summary>
     private const int PlainReads = 3;
 
     /// <summary>
@@ -17,7 +23,10 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
 
     private readonly Deadline _deadline = cluster.Clock.Deadline;
 
-    /// <summary>The segment that the head followed when this update last wrote; null before its first write.</summary>
+    /// <summary>
+    /// The retry log's newest segment as of this update's last write, which shows whether a new head was begun since;
+    /// null before the first write.
+    /// </summary>
     private long? _previous;
 
     /// <summary>Reads and writes the log until it has the needed clear epoch, and all needed notes that fit.</summary>
@@ -42,7 +51,9 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         return null;
     }
 
-    /// <summary>Whether the log names the last clear, with a time that need not be lowered.</summary>
+    /// <summary>
+    /// Whether the retry log records the last clear, with a timestamp that needs no correction for a fast clock.
+    /// </summary>
     private bool HasRightClear(RetryLog log) =>
         log.Version.Epoch >= need.Epoch && cluster.Agreement.CorrectionOf(log.Version.ClearedBy.Milliseconds) is null;
 

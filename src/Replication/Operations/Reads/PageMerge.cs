@@ -16,7 +16,7 @@ internal sealed class PageMerge(IReadOnlyList<PeerReply.Page> pages, KeySelectio
 
     public Key Key { get; private set; }
 
-    /// <summary>What each page has for <see cref="Key"/>, until the next step.</summary>
+    /// <summary>Each replica's row for the current <see cref="Key"/>. Overwritten by <see cref="MoveNext"/>.</summary>
     public PageRow[] Rows { get; } = new PageRow[pages.Count];
 
     /// <summary>Steps to the next key that any page names.</summary>

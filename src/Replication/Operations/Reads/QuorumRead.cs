@@ -80,7 +80,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         return read.Task;
     }
 
-    /// <summary>A read that the caller passes to this node's grain. Peers are asked after its answer.</summary>
+    /// <summary>
+    /// Creates a read for the caller to pass to the key's grain on this node. Peers are asked after the grain answers.
+    /// </summary>
     public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline)
     {
         var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1 };
@@ -207,8 +209,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     }
 
     /// <summary>
-    /// Lets the first peers wait while this node's replica fetches the row, at most until the hedge. If the request
-    /// names the ballot of that row, they confirm it from memory instead of reading their disks too.
+    /// Postpones asking peers while this node's replica loads the row, at most until the read's timer fires. The
+    /// request can then name that row's ballot, which the peers confirm from memory instead of reading their disks too.
     /// </summary>
     private bool TryDefer(int peers)
     {

@@ -13,8 +13,9 @@ namespace OrleansKv.Replication.Operations.Routing;
 internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners, OwnerClient ownerClient)
 {
     /// <summary>
-    /// How far a fence lies above the highest counter that a proposer has reported. Each time that the terms of the
-    /// cluster pass it, the changes in flight take one more round trip; each closing skips so many counters.
+    /// How far a fence lies above the highest ballot counter that a proposer has reported. A smaller margin would be
+    /// overtaken more often, which costs the changes in flight a round trip. A larger one would use up more counters
+    /// each time a fence is closed.
     /// </summary>
     internal const long Reach = 1 << 16;
 
@@ -60,8 +61,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     }
 
     /// <summary>
-    /// Has the owner of the retry log note the retries among the changes (rule R124). The proposer of a key would do
-    /// that too, but in competition with those of other nodes.
+    /// Records the retries among the changes in the retry log, through the owner of the log's key (rule R124). Each
+    /// change's proposer would record its retry too, but in competition with the proposers of other nodes.
     /// </summary>
     /// <returns>The log, which lacks the retries that found no room; null if no majority answered in time.</returns>
     public ValueTask<RetryLog?> NoteAsync(ReadOnlySpan<Change> changes, Deadline deadline) =>
@@ -73,13 +74,30 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     };
 
     /// <summary>
-    /// Whether closing the fence can resolve an unknown outcome. If a client's retry is forgotten, that may concern an
-    /// attempt at another node (rule R60), or one that was applied and has lost the value that it returned (rule R18).
+    /// Whether <see cref="SettleAsync"/> may resolve an unknown outcome. Settling shows only what became of this
+    /// dispatch, so it must not be used if the doubt may concern another attempt by the client.
     /// </summary>
+    /// <remarks>
+    /// A timeout or a lost answer concerns this dispatch. "Forgotten" has three causes in <c>Batch.Decide</c>, and the
+    /// result does not say which, so the change itself must exclude the last two:
+    /// <list type="number">
+    /// <item>The proposer sent this dispatch in an accept, and the entry has since dropped the ids of those revisions
+    /// (rule R16). This is the case that settling resolves.</item>
+    /// <item>The change is a retry, and the known ids do not reach back to its first attempt (rule R60). That needs
+    /// <see cref="Change.IsRetry"/>. The owner may also have set that from the retry log, which
+    /// <see cref="SettleAsync"/> checks.</item>
+    /// <item>An attempt was applied, but the value that it returned was not kept (rule R18). That needs an operation
+    /// that returns a value. It can concern another attempt if the id is the client's, as a fingerprint
+    /// indicates.</item>
+    /// </list>
+    /// </remarks>
     private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
         || (!change.IsRetry && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
-    /// <summary>Ends a dispatch whose outcome is unknown, and finds out what became of it (rule R69).</summary>
+    /// <summary>
+    /// Resolves a dispatch whose outcome is unknown: closes its fence, so that it cannot be applied later, and then
+    /// finds out whether it was applied already (rule R69).
+    /// </summary>
     /// <returns>
     /// Its outcome, with a report if it was not applied and never will be; and the nodes that have failed by then.
     /// </returns>
@@ -117,7 +135,10 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         return (doubt.Unknown, failed);
     }
 
-    /// <summary>Finds out whether a closed dispatch, whose id the entry lacks, was applied earlier.</summary>
+    /// <summary>
+    /// Finds out whether a dispatch was applied before its fence was closed, when the entry lacks its id. The ids that
+    /// the entry has dropped are searched at the replicas.
+    /// </summary>
     private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
     {
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
@@ -133,7 +154,10 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
     }
 
-    /// <summary>Whether the owner has judged the change as a retry, which this node could not know (R105).</summary>
+    /// <summary>
+    /// Whether the retry log lists this change. The owner may then have treated it as a retry, although this node
+    /// received it as a first attempt (rule R105). False if the log cannot be read in time.
+    /// </summary>
     private async Task<bool> IsNotedAsync(Change change, Deadline deadline) =>
         await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
 

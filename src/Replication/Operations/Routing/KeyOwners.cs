@@ -25,8 +25,9 @@ public sealed class KeyOwners
     }
 
     /// <summary>
-    /// The nodes that share the keys: the voters that do not yield, are neither slow nor cut off (rule R157), and whose
-    /// silos are active. If none of them has a silo, all of them do, so the membership table never waits for itself.
+    /// The nodes that may own keys: the voters that are not <see cref="Yielding"/>, slow or cut off (rule R157), and
+    /// whose silos are active. If none has an active silo, that condition is dropped, since silos need the store for
+    /// their membership table.
     /// </summary>
     public NodeSet Eligible
     {
@@ -62,8 +63,8 @@ public sealed class KeyOwners
     }
 
     /// <summary>
-    /// The nodes whose silos are active, as Orleans' membership shows them to this node's silo. While that silo is
-    /// down, as it shows them to a peer.
+    /// The nodes whose silos are active according to Orleans' membership. While this node's silo is down, a peer's view
+    /// is used.
     /// </summary>
     internal NodeSet ActiveSilos
     {
@@ -78,8 +79,8 @@ public sealed class KeyOwners
     }
 
     /// <summary>
-    /// The eligible node with the highest weight for the key. One that this node cannot reach is skipped until the
-    /// membership has a verdict on it; if it reaches none, this node stands in.
+    /// Picks the key's owner by rendezvous hashing over the eligible nodes that this node can reach. If there are none,
+    /// this node acts as the owner.
     /// </summary>
     /// <param name="failed">Peers that are not asked again.</param>
     public NodeId OwnerOf(Key key, NodeSet failed = default)

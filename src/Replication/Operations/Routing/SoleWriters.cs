@@ -9,7 +9,10 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// </summary>
 internal sealed class SoleWriters(Replica replica)
 {
-    /// <summary>Changes in a row after which this node takes a key back from its owner.</summary>
+    /// <summary>
+    /// How many consecutive changes of a key must come through this node before it proposes them itself, instead of
+    /// forwarding them to the owner.
+    /// </summary>
     private const int Streak = 4;
 
     /// <summary>

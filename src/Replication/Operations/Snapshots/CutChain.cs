@@ -6,8 +6,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// This replica's part in a cut: the snapshots of a majority that share an instant (rules R79 and R80). It runs on the
-/// threads of the writer and of the streams, because writes wait for every step of it.
+/// This replica's part in taking snapshots of one instant at a majority, for a backup (rules R79 and R80). It runs
+/// directly on the threads of the writer and the streams, because writes are paused meanwhile.
 /// </summary>
 internal sealed class CutChain(ClusterContext cluster, Replica replica)
 {

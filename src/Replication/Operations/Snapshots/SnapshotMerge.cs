@@ -29,7 +29,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
-    /// <summary>The slots on which the snapshots disagree. A commit in such a slot may never be chosen.</summary>
+    /// <summary>
+    /// The number of commit records on which the snapshots disagree. Such a commit may never be chosen.
+    /// </summary>
     private int _disputedSlots;
 
     /// <summary>

@@ -92,7 +92,9 @@ internal sealed class GroupDecision(
         return null;
     }
 
-    /// <summary>The key's entry after the group's writes so far. Of their ids, it has only the last.</summary>
+    /// <summary>
+    /// The key's entry after the group's writes so far. It records the operation id of only the last of those writes.
+    /// </summary>
     private Entry Current(Key key, Entry entry) => Writes.TryGetValue(key, out var write)
         ? new(entry.Epoch, write.Change.Revision, write.Value, write.ExpiresAt, entry.Since, [write.Change])
         : entry;

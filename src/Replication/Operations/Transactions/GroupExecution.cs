@@ -90,8 +90,8 @@ internal sealed class GroupExecution(
     }
 
     /// <summary>
-    /// Locks the further keys that the first entries call for. The first locks are kept, so all are held together when
-    /// the transaction is decided.
+    /// Locks the additional keys that a transaction selected after reading its first keys. The first locks are kept, so
+    /// all are held together when the transaction is decided.
     /// </summary>
     private Task<Setback?> LockMoreAsync(TransactionPlan extended, Deadline deadline)
     {

@@ -21,6 +21,6 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline d
     /// </summary>
     public WriteResult? Outcome { get; set; }
 
-    /// <summary>Whether the member shares no execution with others.</summary>
+    /// <summary>Whether this transaction must run by itself, rather than in a group commit.</summary>
     public bool IsAlone { get; set; }
 }

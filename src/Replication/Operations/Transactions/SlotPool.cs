@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// </summary>
 internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, IProposer proposers)
 {
-    /// <summary>Milliseconds before a slot is proposed again.</summary>
+    /// <summary>Milliseconds before a proposal for a commit-record key is retried.</summary>
     private const int Pause = 10;
 
     private static readonly int[] AnySlot = [0];
@@ -20,18 +20,18 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     private readonly Turns<int> _turns = new(SlotExecution.Slots, cluster.Time);
 
     /// <summary>
-    /// The free slots. The last one is taken first, so that few are in use and their terms are held. Revision 0: what
-    /// it holds is not known.
+    /// The free commit-record keys. The last one is taken first, so that few are in use and their terms are held.
+    /// Revision 0 means that a key's content is not known.
     /// </summary>
     private readonly List<SlotExecution> _free =
     [
         .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0)),
     ];
 
-    /// <summary>The number of executions that have a slot or wait for one.</summary>
+    /// <summary>The number of transaction executions that hold a commit-record key or wait for one.</summary>
     public int Users => _turns.Count;
 
-    /// <summary>Waits for a free slot, and first cleans it up if its content is not known.</summary>
+    /// <summary>Waits for a free commit-record key, and first cleans it up if its content is not known.</summary>
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
     public async ValueTask<SlotLease?> TakeAsync(Deadline deadline)
     {
@@ -49,7 +49,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         return null;
     }
 
-    /// <summary>Returns a slot to the pool.</summary>
+    /// <summary>Returns a commit-record key to the pool.</summary>
     /// <param name="revision">The revision of the slot, if all keys of its record are released; otherwise 0.</param>
     public void GiveBack(SlotLease lease, long revision)
     {
@@ -79,7 +79,9 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         return (0, null);
     }
 
-    /// <summary>Removes the record of a slot of any node. A slot of this node that is in use is left alone.</summary>
+    /// <summary>
+    /// Removes the commit record from a key of any node's pool. A key that this node is using is left alone.
+    /// </summary>
     public async Task EmptyAsync(SlotExecution slot)
     {
         if (slot.Node != cluster.Self)
@@ -94,7 +96,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         else turn.Dispose();
     }
 
-    /// <summary>Waits until a slot is free.</summary>
+    /// <summary>Waits until a commit-record key is free.</summary>
     /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
     private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
     {
@@ -105,8 +107,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     }
 
     /// <summary>
-    /// Makes a slot ready for use. Releases the keys of the slot's record, then aborts at its revision: a commit of an
-    /// earlier process may still be on its way. It is safe at any time and at any node.
+    /// Makes a commit-record key ready for reuse: releases the locks that its record names, and then writes an abort,
+    /// because an earlier process's commit may still be in flight. Safe at any time and at any node.
     /// </summary>
     /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
     private async Task<long> AdoptAsync(SlotExecution slot, Deadline deadline)

@@ -4,9 +4,9 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Forms this node's transactions into groups (rule R112). One group at a time asks for a key, and those that arrive
-/// meanwhile share the next one. A transaction that meets no other starts immediately, and none overtakes an earlier
-/// one that waits for the same key.
+/// Batches this node's transactions into group commits (rule R112). Only one group at a time locks a given key;
+/// transactions that arrive meanwhile form the next group. A transaction without conflicts starts immediately, and none
+/// overtakes an earlier one that waits for the same key.
 /// </summary>
 /// <param name="execution">Runs one execution for a group, and gives some or all of its members their results.</param>
 /// <param name="outOfTime">The result of a transaction whose deadline has passed, or that is tried only once.</param>
@@ -89,8 +89,8 @@ internal sealed class TransactionQueue(
     }
 
     /// <summary>
-    /// Whether the next group should wait for the release. The callers of this one send their next transactions
-    /// meanwhile; otherwise they would miss every second group.
+    /// Whether the next group should wait until this group's locks are released. This group's callers can then get
+    /// their next transactions into it; otherwise they would miss every second group.
     /// </summary>
     private bool MayGather(int committed)
     {

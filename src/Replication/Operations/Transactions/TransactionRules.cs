@@ -33,7 +33,9 @@ public static class TransactionRules
             : null,
     };
 
-    /// <summary>The plan with the further keys that the entries of its first keys call for.</summary>
+    /// <summary>
+    /// Returns the plan with the additional keys that the transaction selects after reading its first keys.
+    /// </summary>
     public static TransactionPlan Extended(TransactionPlan plan, Entry[] entries)
     {
         Key[] keys = [.. plan.Keys, .. plan.MoreKeys!(States(entries))];
@@ -68,7 +70,10 @@ public static class TransactionRules
             recalled is null ? !stamp.MayBeDroppedBy(entries[index]) : recalled[index] is null;
     }
 
-    /// <summary>Sets <see cref="KeyState.MayHaveLost"/> in the states of the entries.</summary>
+    /// <summary>
+    /// Records in each key's <see cref="KeyState.MayHaveLost"/> the retries whose earlier attempts the key may no
+    /// longer remember.
+    /// </summary>
     public static void MarkLosses(IReadOnlyList<Change> requests, Entry[] entries, KeyState[] states)
     {
         if (!requests.Any(request => request.IsRetry)) return;

@@ -136,7 +136,9 @@ public abstract record PeerReply
     public sealed record Copies(
         long Epoch, IReadOnlyDictionary<NodeId, long> Examined, IReadOnlyList<StoredCopy> Held) : PeerReply;
 
-    /// <summary>The state of a replica besides its rows.</summary>
+    /// <summary>
+    /// A replica's clear epoch and lower bound for new revisions, which a peer needs besides the rows that it copied.
+    /// </summary>
     /// <param name="Epoch">Its clear epoch.</param>
     /// <param name="Revision">The replica's lower bound for the revisions of keys without a row.</param>
     /// <param name="IsTidy">
@@ -149,7 +151,9 @@ public abstract record PeerReply
 
     public sealed record Highest(Floor Of) : PeerReply;
 
-    /// <summary>A page of keys and ballots, which the replica read after storing a handover's seal.</summary>
+    /// <summary>
+    /// A page of keys and accepted ballots, which the replica read after promising the requested ballot for all keys.
+    /// </summary>
     /// <param name="Held">The rows with an entry of the current clear epoch, in byte order.</param>
     /// <param name="Last">The last key that the page covers; null: it covers all that follow.</param>
     public sealed record HandedOver(IReadOnlyList<(Key Key, Ballot Accepted)> Held, string? Last) : PeerReply;

@@ -138,7 +138,10 @@ public abstract record PeerRequest
     /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
     public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Asks for the clear epoch and the revision floor, after the rows were examined (rule R58).</summary>
+    /// <summary>
+    /// Asks for a replica's clear epoch and its lower bound for new revisions. Sent after catching up with that
+    /// replica's rows (rule R58).
+    /// </summary>
     public sealed record AskCopyPoint() : PeerRequest(Counts.Anywhere)
     {
         public static readonly AskCopyPoint Instance = new();

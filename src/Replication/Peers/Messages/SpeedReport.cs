@@ -12,8 +12,8 @@ internal sealed record SpeedReport
     public NodeSet LatePeers { get; init; }
 
     /// <summary>
-    /// The accused nodes that have been healthy lately, and only wait for their acquittal. This node stands for its
-    /// disk.
+    /// The nodes that still count as slow, but have been healthy lately. The reporting node lists itself if that is
+    /// true of its own disk.
     /// </summary>
     public NodeSet Recovering { get; init; }
 
