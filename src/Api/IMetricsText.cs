@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api;
 
-/// <summary>The metrics of the node. The host registers it, unless they are turned off.</summary>
+/// <summary>
+/// Writes the node's metrics as Prometheus text. The host registers this service unless metrics are turned off.
+/// </summary>
 public interface IMetricsText
 {
     /// <summary>

@@ -15,7 +15,7 @@ using OrleansKv.Api.Watching;
 
 namespace OrleansKv.Api;
 
-/// <summary>The store over HTTP. The contract for clients is docs/http.md.</summary>
+/// <summary>Registers and maps the store's HTTP API. The contract for clients is docs/http.md.</summary>
 public static class KeyValueApi
 {
     /// <summary>

@@ -1,6 +1,6 @@
 namespace OrleansKv.Api;
 
-/// <summary>GET /_/metrics.</summary>
+/// <summary>Handles GET /_/metrics, which serves the node's metrics to Prometheus.</summary>
 internal sealed class MetricsEndpoint(IMetricsText? metrics = null)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)

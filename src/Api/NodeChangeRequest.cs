@@ -1,6 +1,9 @@
 namespace OrleansKv.Api;
 
-/// <summary>The query of POST /_/cluster. Without any node, it cancels the change in progress.</summary>
+/// <summary>
+/// The parsed query of POST /_/cluster: the nodes to add, remove or replace. A request that names no node cancels the
+/// change in progress.
+/// </summary>
 /// <param name="Replace">The node that has a new disk.</param>
 internal sealed record NodeChangeRequest(NodeId[] Add, NodeId[] Remove, NodeId? Replace = null)
 {

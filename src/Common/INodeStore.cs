@@ -2,7 +2,9 @@ using OrleansKv.Backups;
 
 namespace OrleansKv;
 
-/// <summary>The store of one node, as the engine uses it and the replica provides it.</summary>
+/// <summary>
+/// The interface through which the engine uses the replicated store. The node's replica implements it.
+/// </summary>
 public interface INodeStore : IKeyValueStore
 {
     /// <summary>Applies one change of a key, with a deadline.</summary>
@@ -35,7 +37,8 @@ public interface INodeStore : IKeyValueStore
     ValueTask<WriteResult> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads the epoch that <see cref="ClearEpochAsync"/> clears, as the revision of the result. Changes nothing.
+    /// Reads the current clear epoch, to be passed to <see cref="ClearEpochAsync"/>, and returns it as the result's
+    /// revision. Changes nothing.
     /// </summary>
     Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken);
 
@@ -60,7 +63,7 @@ public interface INodeStore : IKeyValueStore
     ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);
 
-    /// <summary>A page of the store as it was at one instant (rules R79 to R85).</summary>
+    /// <summary>Reads one page of a point-in-time snapshot of the store (rules R79 to R85).</summary>
     /// <param name="prefix">
     /// A prefix of stored keys; empty: all ordinary keys, and then those of all applications.
     /// </param>

@@ -1,12 +1,12 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Messages between the Redis ports of the nodes, which the replicas carry and neither read nor store. Each arrives at
-/// most once, and those of one node in the order of the calls.
+/// Carries messages between the nodes' Redis ports over the replicas' connections, without reading or storing them.
+/// Each arrives at most once, and those from one node arrive in the order in which they were sent.
 /// </summary>
 public interface IPeerMessages
 {
-    /// <summary>Sends to the nodes that are reachable now.</summary>
+    /// <summary>Sends a message to all peers that are reachable now, and collects their answers.</summary>
     /// <returns>The answers by node, without those that do not listen or fell silent.</returns>
     Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message);
 

@@ -1,12 +1,15 @@
 namespace OrleansKv;
 
-/// <summary>Where the store keeps its own settings: keys that no client sees and no clear touches.</summary>
+/// <summary>
+/// Reads and writes system keys, which hold the store's own settings. No client sees them, and a clear leaves them
+/// alone.
+/// </summary>
 public interface ISystemStore
 {
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>Writes if the key still has this revision.</summary>
+    /// <summary>Writes a system key if it still has the given revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
     Task<WriteResult> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken);

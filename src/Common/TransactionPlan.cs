@@ -29,7 +29,7 @@ public sealed record TransactionPlan(
     /// </summary>
     public IReadOnlyList<Change> Requests { get; init; } = [];
 
-    /// <summary>Whether a client may send it again, and expects it to be applied once.</summary>
+    /// <summary>Whether a client may retry the transaction, and expects it to be applied only once.</summary>
     public bool MayBeRetried => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
 
     /// <summary>
@@ -58,12 +58,12 @@ public sealed record TransactionPlan(
     /// </summary>
     public Func<Func<int, long>, bool>? IsOutdated { get; init; }
 
-    /// <summary>The most bytes that the values of its keys may have together.</summary>
+    /// <summary>The maximum total size of the values of the transaction's keys, in bytes.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// The most bytes that its keys may hold with their histories and ids, if it locks them. Each lock carries its
-    /// whole entry, and a stream to a peer drops messages once 32 MiB wait.
+    /// The maximum total size, in bytes, of the keys that the transaction locks, including their histories and
+    /// operation ids. Each lock carries its whole entry, and a stream to a peer drops messages once 32 MiB are queued.
     /// </summary>
     public long MaxLockedBytes => Math.Min(MaxReadBytes, int.MaxValue) + (8 * Limits.ValueBytes);
 }
@@ -98,7 +98,7 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
     /// </summary>
     public IReadOnlyList<OperationId> MayHaveLost { get; init; } = [];
 
-    /// <summary>The key as a get shows it; null if it has no value.</summary>
+    /// <summary>This state as the result of a get; null if the key has no value.</summary>
     public ReadResult.Found? Found => Value is null
         ? null
         : new(Value, Revision, Expiry.IsNone ? null : DateTimeOffset.FromUnixTimeMilliseconds(Expiry.Milliseconds));
@@ -129,6 +129,8 @@ public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry
     /// <summary>A result that this key stores for retries, instead of the result of the whole transaction.</summary>
     public Value? Receipt { get; init; }
 
-    /// <summary>A getdel or a take has removed the value, so the key drops its history (rule R135).</summary>
+    /// <summary>
+    /// Whether a getdel or a queue take has removed the value, in which case the key drops its history (rule R135).
+    /// </summary>
     public bool IsTaken { get; init; }
 }

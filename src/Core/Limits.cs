@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>The bounds of the store, each with its reason.</summary>
+/// <summary>The store's limits on sizes, counts and times, each with its reason.</summary>
 public static class Limits
 {
     /// <summary>Longest key, in bytes of UTF-8: a key is part of every message about its register.</summary>
@@ -15,10 +15,10 @@ public static class Limits
     /// <summary>Longest time to live: 100 years, so that the sum with any clock is a valid date.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromDays(36_500);
 
-    /// <summary>Earlier revisions that a key may keep: every change of the key rewrites them all.</summary>
+    /// <summary>The most earlier revisions that a key may keep. Every change of the key rewrites them all.</summary>
     public const int HistoryRevisions = 1000;
 
-    /// <summary>History policies in a cluster: every change is compared with their prefixes.</summary>
+    /// <summary>The most history policies in a cluster. Every change is compared with their prefixes.</summary>
     public const int HistoryPolicies = 256;
 
     /// <summary>
@@ -27,8 +27,8 @@ public static class Limits
     public static readonly TimeSpan DeletedHistoryAge = TimeSpan.FromDays(30);
 
     /// <summary>
-    /// Operation ids that an entry keeps to recognize retries: every accept carries them all. The replicas remember
-    /// older ids of a busy key for a while (rules R70 and R125).
+    /// The number of operation ids that a key's entry keeps to recognize retries. Every Paxos accept carries them all.
+    /// The replicas remember older ids of a busy key for a while (rules R70 and R125).
     /// </summary>
     public const int AppliedChanges = 16;
 
@@ -50,7 +50,7 @@ public static class Limits
     /// </summary>
     public const int LargeTransactionKeys = 1000;
 
-    /// <summary>Bytes of the values that one transaction writes: they are committed as one record.</summary>
+    /// <summary>The most bytes of values that one transaction may write. They are committed as one record.</summary>
     public const int TransactionBytes = 4 * ValueBytes;
 
     /// <summary>
@@ -58,20 +58,24 @@ public static class Limits
     /// </summary>
     internal const int RecordBytes = 6 * ValueBytes;
 
-    /// <summary>Operations waiting at the proposer of one key; the next one is refused as not applied.</summary>
+    /// <summary>
+    /// The most operations that may wait at the proposer of one key; the next one is refused as not applied.
+    /// </summary>
     public const int ProposerQueue = 4096;
 
     /// <summary>
-    /// Operations waiting at all proposers of a process; the next one is refused as not applied.
+    /// The most operations that may wait at all proposers of a process; the next one is refused as not applied.
     /// </summary>
     public const int WaitingOperations = 65_536;
 
     /// <summary>
-    /// Bytes of the operations waiting at all proposers of a process: as many as a replica's queue holds.
+    /// The most bytes of operations that may wait at all proposers of a process: as many as a replica's queue holds.
     /// </summary>
     public const long WaitingBytes = 128 * 1024 * 1024;
 
-    /// <summary>Requests waiting for the writer of one replica; the next one is refused as not applied.</summary>
+    /// <summary>
+    /// The most requests that may wait for a replica's disk writer; the next one is refused as not applied.
+    /// </summary>
     public const int ReplicaQueue = 65_536;
 
     /// <summary>
@@ -99,7 +103,9 @@ public static class Limits
     /// <summary>The number of keys for which a node without grains tracks whether it is their only writer.</summary>
     public const int ActiveKeys = 4096;
 
-    /// <summary>Requests waiting for the answers of one peer; the next one counts as not delivered.</summary>
+    /// <summary>
+    /// The most requests that may wait for the answers of one peer; the next one counts as not delivered.
+    /// </summary>
     public const int PeerQueue = 65_536;
 
     /// <summary>
@@ -114,8 +120,8 @@ public static class Limits
     internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
     /// <summary>
-    /// Bytes of replies that wait on all streams of the peers together; further replies are dropped, and their requests
-    /// retried. A peer that catches up asks for 16 values at a time.
+    /// The most bytes of replies that may be queued on all peer streams together. Further replies are dropped, and
+    /// their requests retried. A peer that catches up asks for 16 values at a time.
     /// </summary>
     public const long PeerReplyBytes = 64 * 1024 * 1024;
 
@@ -125,7 +131,7 @@ public static class Limits
     /// </summary>
     public const int PeerConnections = 256;
 
-    /// <summary>Keys in one page of a listing.</summary>
+    /// <summary>The most keys in one page of a listing.</summary>
     public const int PageKeys = 1000;
 
     /// <summary>
@@ -134,18 +140,19 @@ public static class Limits
     public const int PageBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Watches that a node of any version accepts by default. Nodes from 0.8 on accept ten times as many.
+    /// The number of open watches that a node of any version accepts by default. Nodes from 0.8 on accept ten times as
+    /// many.
     /// </summary>
     public const int Watchers = 1000;
 
     /// <summary>
-    /// Watches at one node by default: each may hold a value in memory while its client is slow to read.
+    /// The default limit on open watches at one node. Each may hold a value in memory while its client is slow to read.
     /// </summary>
     internal const int DefaultWatchers = 10 * Watchers;
 
     /// <summary>
-    /// The highest lower bound for future revisions that a clear may set. JSON readers that use doubles are exact up to
-    /// this number, and it leaves room for more changes than any key will have.
+    /// The maximum revision floor that a clear may set; new keys get revisions above that floor. JSON readers that use
+    /// doubles are exact up to this number, and it leaves room for more changes than any key will have.
     /// </summary>
     public const long RevisionFloor = 1L << 53;
 
@@ -160,12 +167,12 @@ public static class Limits
     /// </summary>
     public const int MissedConfigurations = 1000;
 
-    /// <summary>Voters in one configuration.</summary>
+    /// <summary>The most voting nodes in one configuration of the cluster.</summary>
     public const int Voters = 7;
 
     /// <summary>
-    /// Highest boot number of a disk. In a ballot, 32 bits count the disk's starts, and the higher bits hold the
-    /// configuration epoch in which it joined (rule R44).
+    /// The highest boot number that a disk may report. In a ballot, 32 bits of that number count how often the node has
+    /// started on the disk, and the higher bits hold the configuration epoch in which the disk joined (rule R44).
     /// </summary>
     public const long LastBoot = (1L << 48) - 1;
 
@@ -175,8 +182,8 @@ public static class Limits
     public const long LastChange = (1L << 56) - 1;
 
     /// <summary>
-    /// How far a stored time may lie ahead of the store's before it counts as wrong. Nodes know that time only within
-    /// the round trip of a ping, and a reading of it may be a second or two old.
+    /// How far a stored timestamp may be ahead of the cluster's clock before it counts as wrong. Nodes know that clock
+    /// only within the round trip of a ping, and their reading may be a second or two old.
     /// </summary>
     internal const long ClockLeadMilliseconds = 5000;
 }

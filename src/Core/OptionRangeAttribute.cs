@@ -3,17 +3,17 @@ using System.Globalization;
 
 namespace OrleansKv;
 
-/// <summary>The range of an option, both ends included, and its unit.</summary>
+/// <summary>Declares the allowed range of a numeric option, both ends included, and its unit.</summary>
 /// <remarks>A TimeSpan is compared, and shown, in seconds.</remarks>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class OptionRangeAttribute(double minimum, double maximum, string unit) : ValidationAttribute
 {
     private const string Format = "#,0.###";
 
-    /// <summary>The smallest value.</summary>
+    /// <summary>The smallest allowed value.</summary>
     public double Minimum => minimum;
 
-    /// <summary>The largest value.</summary>
+    /// <summary>The largest allowed value.</summary>
     public double Maximum => maximum;
 
     /// <summary>The unit of the option, in the plural: "seconds", "bytes".</summary>
@@ -22,7 +22,7 @@ public sealed class OptionRangeAttribute(double minimum, double maximum, string 
     /// <summary>What 0 means, if it is allowed below the range, such as "no limit".</summary>
     public string? Zero { get; set; }
 
-    /// <summary>The range in words.</summary>
+    /// <summary>The allowed range as text, for messages.</summary>
     internal string Allowed =>
         $"{Text(minimum)} to {Text(maximum)} {unit}" + (Zero is null ? "" : $", or 0 for {Zero}");
 

@@ -7,7 +7,7 @@ public readonly record struct UnixTime(long Milliseconds)
     /// <summary>No time: never, or not recorded.</summary>
     public static UnixTime None => default;
 
-    /// <summary>Whether it is <see cref="None"/>.</summary>
+    /// <summary>Whether this time is <see cref="None"/>.</summary>
     public bool IsNone => Milliseconds == 0;
 
     /// <summary>The time as a date; null for <see cref="None"/>.</summary>
@@ -17,7 +17,9 @@ public readonly record struct UnixTime(long Milliseconds)
     public UnixTime Add(TimeSpan duration) => new(Milliseconds + duration.WholeMilliseconds());
 }
 
-/// <summary>Durations are sent and stored in whole milliseconds, where 0 means that there is none.</summary>
+/// <summary>
+/// Converts durations to and from whole milliseconds, in which they are sent and stored. 0 means no duration.
+/// </summary>
 internal static class Durations
 {
     private const long Longest = long.MaxValue / TimeSpan.TicksPerMillisecond;

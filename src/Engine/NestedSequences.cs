@@ -1,8 +1,8 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Keeps the workers of a sequence from getting the entries of another one whose prefix begins the same way. The
-/// entries of "q10" even sort among those of "q1".
+/// Keeps a worker that consumes one sequence, such as "q1", from getting the entries of a sequence with a longer
+/// prefix, such as "q10". The keys of the two even sort among each other.
 /// </summary>
 /// <param name="isSequence">
 /// Tells whether a prefix is a sequence, that is, whether a key holds its last position.

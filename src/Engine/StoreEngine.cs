@@ -20,7 +20,9 @@ public sealed class StoreEngine(
 {
     private static readonly Refusal Overloaded = new Refusal.Overloaded();
 
-    /// <summary>The limits of this node, which may lower those of the format but not raise them.</summary>
+    /// <summary>
+    /// This node's configured limits, which may be lower than those of the storage format but not higher.
+    /// </summary>
     public LimitOptions Options { get; } =
         options.Problem() is { } problem ? throw new ArgumentException(problem, nameof(options)) : options;
 

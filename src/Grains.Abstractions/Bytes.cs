@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Grains;
 
-/// <summary>A value as the messages of grains have it: an array, and the media type beside it.</summary>
+/// <summary>Converts values to and from their form in grain messages: a byte array and a separate media type.</summary>
 internal static class Bytes
 {
     /// <summary>The underlying array of a value, if it has exactly the same bytes; otherwise a copy.</summary>

@@ -14,7 +14,7 @@ namespace OrleansKv.Grains;
 [Alias("OrleansKv.Key")]
 public interface IKeyGrain : IGrainWithStringKey
 {
-    /// <summary>Reads linearizably.</summary>
+    /// <summary>Reads the key's value, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("Get")]
     Task<KeyRead> GetAsync(CancellationToken cancellationToken = default);

@@ -14,7 +14,7 @@ namespace OrleansKv.Grains;
 [Alias("OrleansKv.Store")]
 public interface IStoreGrain : IGrainWithIntegerKey
 {
-    /// <summary>Reads linearizably.</summary>
+    /// <summary>Reads a key's value, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("Get")]
     Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken = default);
@@ -61,8 +61,8 @@ public interface IStoreGrain : IGrainWithIntegerKey
     Task<KeyWrite> BeginClearAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Deletes everything that was written up to the end of this epoch, atomically. Retried, also at another node, it
-    /// deletes nothing that was written after it had taken effect.
+    /// Atomically deletes everything that was written up to the end of this clear epoch. Safe to retry at any node:
+    /// writes made after the clear took effect survive.
     /// </summary>
     /// <param name="epoch">From <see cref="BeginClearAsync"/>, called for this clear.</param>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>
@@ -80,7 +80,7 @@ public interface IStoreGrain : IGrainWithIntegerKey
     [ResponseTimeout("00:00:30")]
     Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellationToken = default);
 
-    /// <summary>One page of keys in byte order, each read linearizably.</summary>
+    /// <summary>Lists one page of keys in byte order, each read linearizably.</summary>
     /// <param name="after">The cursor of the previous page; null for the first page.</param>
     /// <param name="limit">The most keys; their values are sent in one message.</param>
     [AlwaysInterleave]
@@ -89,7 +89,9 @@ public interface IStoreGrain : IGrainWithIntegerKey
         string prefix, string? after, int limit, bool withValues,
         CancellationToken cancellationToken = default);
 
-    /// <summary>One page of a range, or what the mode of the query asks for.</summary>
+    /// <summary>
+    /// Lists one page of a range of keys. The query's mode may ask for a count or the next key of a queue instead.
+    /// </summary>
     [AlwaysInterleave]
     [Alias("ListRange")]
     Task<KeyPage> ListRangeAsync(ListQuery query, bool withValues, CancellationToken cancellationToken = default);

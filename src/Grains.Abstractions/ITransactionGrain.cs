@@ -2,7 +2,10 @@ using Orleans.Concurrency;
 
 namespace OrleansKv.Grains;
 
-/// <summary>The transactions of <see cref="IStoreGrain"/>, for the client of this library.</summary>
+/// <summary>
+/// The store grain's interface for transactions. Unlike <see cref="IStoreGrain"/>, it is only for this library's own
+/// client.
+/// </summary>
 [Alias("OrleansKv.Transactions")]
 internal interface ITransactionGrain : IGrainWithIntegerKey
 {

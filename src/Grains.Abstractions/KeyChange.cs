@@ -6,10 +6,12 @@ public sealed class KeyChange
 {
     private static readonly long LatestExpiry = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    /// <summary>The high half of the id, by which a retry is recognized; the halves are never both 0.</summary>
+    /// <summary>
+    /// The high 64 bits of the operation id, by which a retry is recognized. The two halves are never both 0.
+    /// </summary>
     [Id(0)] public ulong IdHigh { get; init; }
 
-    /// <summary>The low half of the id.</summary>
+    /// <summary>The low 64 bits of the operation id.</summary>
     [Id(1)] public ulong IdLow { get; init; }
 
     /// <summary>The value to store; null deletes, unless the kind says otherwise.</summary>
@@ -18,7 +20,7 @@ public sealed class KeyChange
     /// <summary>The media type of the value; null: application/octet-stream.</summary>
     [Id(3)] public string? ContentType { get; init; }
 
-    /// <summary>A <see cref="ConditionKind"/>.</summary>
+    /// <summary>The kind of the change's condition, as the number of a <see cref="ConditionKind"/>.</summary>
     [Id(4)] public byte Condition { get; init; }
 
     /// <summary>The revision that a compare-and-set expects; otherwise 0.</summary>
@@ -36,7 +38,7 @@ public sealed class KeyChange
     /// </summary>
     [Id(8)] public long Deadline { get; init; }
 
-    /// <summary>A <see cref="ChangeKind"/>.</summary>
+    /// <summary>The operation to apply, as the number of a <see cref="ChangeKind"/>.</summary>
     [Id(9)] public byte Kind { get; init; }
 
     /// <summary>The amount of an increment.</summary>

@@ -7,13 +7,16 @@ public sealed class KeyPage
     /// <summary>The keys in byte order.</summary>
     [Id(0)] public IReadOnlyList<string> Keys { get; init; } = [];
 
-    /// <summary>The entry of the key at the same index; without its value if values were not requested.</summary>
+    /// <summary>
+    /// The read result for each of the <see cref="Keys"/>, in the same order; without values unless they were
+    /// requested.
+    /// </summary>
     [Id(1)] public IReadOnlyList<KeyRead> Entries { get; init; } = [];
 
     /// <summary>The key after which the next page begins; null if the list is complete.</summary>
     [Id(2)] public string? Cursor { get; init; }
 
-    /// <summary>Set when no majority answered in time; the page is then empty.</summary>
+    /// <summary>The error message if no majority answered in time; the page is then empty.</summary>
     [Id(3)] public string? Error { get; init; }
 
     /// <inheritdoc cref="ListResult.Count"/>

@@ -32,7 +32,7 @@ public sealed class KeyRead
     /// <summary>Time of expiry, on the clock of the nodes; null: never.</summary>
     [Id(4)] public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <summary>The reason, if unavailable.</summary>
+    /// <summary>Why the key could not be read, if the store was unavailable.</summary>
     [Id(5)] public string? Reason { get; init; }
 
     /// <inheritdoc cref="ReadResult.Found.StoreTime"/>
@@ -55,7 +55,7 @@ public sealed class KeyRead
         _ => throw new InvalidOperationException($"{result.GetType().Name} cannot be sent."),
     };
 
-    /// <summary>The result of the read; its type says how it ended.</summary>
+    /// <summary>Converts this message to a <see cref="ReadResult"/>.</summary>
     public ReadResult ToResult() => Kind switch
     {
         ReadKind.Found => new ReadResult.Found(Bytes.ToValue(Value ?? [], ContentType)!, Revision, ExpiresAt)

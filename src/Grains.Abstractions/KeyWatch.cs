@@ -13,7 +13,7 @@ public sealed class KeyWatch
     /// <summary>The token of the last event received; null at first.</summary>
     [Id(1)] public string? Token { get; init; }
 
-    /// <summary>Without a token: whether to begin with everything that exists.</summary>
+    /// <summary>Whether a new watch, which has no token, first delivers all existing keys with the prefix.</summary>
     [Id(2)] public bool Snapshot { get; init; }
 
     /// <summary>Whether puts include their values.</summary>
@@ -44,7 +44,7 @@ public sealed class KeyWatch
     /// </summary>
     internal TimeSpan Timeout => Hold + (2 * ShortestWait);
 
-    /// <summary>Converts the request for the node.</summary>
+    /// <summary>Converts this request to the query that the node's store takes.</summary>
     /// <param name="heartbeat">Milliseconds of silence after which a new token is sent.</param>
     public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat)
     {
@@ -79,7 +79,9 @@ public sealed class WatchPage
     /// </summary>
     [Id(4)] public Guid Session { get; init; }
 
-    /// <summary>The wait for the next call. A node with many watches asks for fewer, longer calls.</summary>
+    /// <summary>
+    /// The long-poll time to request in the next call. A node with many watches asks for fewer, longer calls.
+    /// </summary>
     [Id(5)] public TimeSpan NextWait { get; init; }
 }
 
@@ -87,19 +89,19 @@ public sealed class WatchPage
 [GenerateSerializer, Immutable, Alias("OrleansKv.Event")]
 public sealed class KeyEvent
 {
-    /// <summary>What happened.</summary>
+    /// <summary>The kind of event, such as a put or a delete.</summary>
     [Id(0)] public WatchKind Kind { get; init; }
 
-    /// <summary>Resumes the watch after this event.</summary>
+    /// <summary>The token with which the watch can be resumed after this event.</summary>
     [Id(1)] public string Token { get; init; } = "";
 
-    /// <summary>Set for put, delete, expire and gap.</summary>
+    /// <summary>The affected key, for a put, delete, expire or gap event.</summary>
     [Id(2)] public string? Key { get; init; }
 
     /// <summary>The revision of the key; for a clear, the new clear epoch.</summary>
     [Id(3)] public long Revision { get; init; }
 
-    /// <summary>Set for a put of a watch with values.</summary>
+    /// <summary>The new value, for a put event of a watch that includes values.</summary>
     [Id(4)] public byte[]? Value { get; init; }
 
     /// <summary>The media type of the value.</summary>

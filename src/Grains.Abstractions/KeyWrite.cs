@@ -44,17 +44,18 @@ public sealed class KeyWrite
     /// <summary>The revision of a committed change; after a failed condition, the current revision or 0.</summary>
     [Id(1)] public long Revision { get; init; }
 
-    /// <summary>The key had no value before.</summary>
+    /// <summary>Whether the change created the key, which had no value before.</summary>
     [Id(2)] public bool Created { get; init; }
 
-    /// <summary>The reason, if it was not applied or the outcome is unknown.</summary>
+    /// <summary>Why the change was not applied, or why its outcome is unknown.</summary>
     [Id(3)] public string? Reason { get; init; }
 
     /// <summary><see cref="WriteResult.Committed.Number"/>, such as the sum of an increment.</summary>
     [Id(4)] public long? Number { get; init; }
 
     /// <summary>
-    /// With an unknown outcome: the store no longer has the id of the change, so it must not be retried.
+    /// Whether the outcome is unknown because the store no longer has the change's id. Such a change must not be
+    /// retried.
     /// </summary>
     [Id(5)] public bool IsForgotten { get; init; }
 
@@ -85,7 +86,7 @@ public sealed class KeyWrite
         };
     }
 
-    /// <summary>The result of the change; its type says how it ended.</summary>
+    /// <summary>Converts this message to a <see cref="WriteResult"/>.</summary>
     public WriteResult ToResult() => Kind == WriteKind.Committed
         ? new WriteResult.Committed(Revision, Created, Number) { Value = Bytes.ToValue(Value, ContentType) }
         : OutcomeTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
@@ -99,6 +100,6 @@ public sealed class KeyWrite
     /// <returns>False when there was no such key.</returns>
     internal bool EnsureFound(string key) => ToResult().FoundOrThrow(key);
 
-    /// <summary>The sum of an increment.</summary>
+    /// <summary>Returns the new value after an increment. Throws unless the change was committed.</summary>
     internal long EnsureNumber(string key) => ToResult().OrThrow(key).Number!.Value;
 }

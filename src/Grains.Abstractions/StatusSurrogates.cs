@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace OrleansKv.Grains;
 
-/// <summary>A status in the form sent between processes: Core, which defines it, does not use Orleans.</summary>
+/// <summary>
+/// The Orleans serialization surrogate for a cluster's or node's status. The status types need one because Core, which
+/// defines them, does not reference Orleans.
+/// </summary>
 [GenerateSerializer, Alias("OrleansKv.Status")]
 public struct ClusterStatusSurrogate
 {
@@ -23,7 +26,9 @@ public struct ClusterStatusSurrogate
 
     [Id(7)] public NodeStatus[] Nodes { get; set; }
 
-    /// <summary>The whole status. The members above are for older programs, which neither send nor read this.</summary>
+    /// <summary>
+    /// The whole status as JSON. The other members are for older programs, which neither send nor read this one.
+    /// </summary>
     [Id(8)] internal string? Json { get; set; }
 }
 

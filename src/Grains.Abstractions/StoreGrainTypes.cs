@@ -2,7 +2,7 @@ using Orleans.Runtime;
 
 namespace OrleansKv.Grains;
 
-/// <summary>The types of the store's grains, as they are named between processes.</summary>
+/// <summary>The Orleans grain type names of the key grain and the store grain, as sent between processes.</summary>
 internal static class StoreGrainTypes
 {
     public static readonly GrainType Key = GrainType.Create("key");

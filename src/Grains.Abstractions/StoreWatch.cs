@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Grains;
 
-/// <summary>Watches through a node's store grain, and through another one if that node is lost.</summary>
+/// <summary>Watches keys through a node's store grain, and fails over to another node if that one is lost.</summary>
 public static class StoreWatch
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);

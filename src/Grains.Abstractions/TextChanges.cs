@@ -3,7 +3,9 @@ using Orleans.Runtime;
 
 namespace OrleansKv.Grains;
 
-/// <summary>The changes behind the operations that take and return text.</summary>
+/// <summary>
+/// Builds the <see cref="KeyChange"/> messages for the grains' convenience methods, which take and return text.
+/// </summary>
 internal static class TextChanges
 {
     /// <exception cref="ArgumentException">The text cannot be stored; the message says why.</exception>

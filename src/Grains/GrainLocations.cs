@@ -45,8 +45,8 @@ internal sealed class GrainLocations(ReplicaHost host, ActiveNodes nodes, ILocal
     }
 
     /// <summary>
-    /// The silo of the key's owner. A node that acts as the owner, because another one has forwarded an operation to
-    /// it, has the key in its cache: its calls stay in its own silo.
+    /// Returns the silo for a key's grain: that of the key's owner, or the local silo if this node has the key in its
+    /// cache. A node has it there when it acts as the owner for an operation that another node has forwarded.
     /// </summary>
     private SiloAddress SiloOfKey(GrainId grain) =>
         Key.TryCreateAny(grain.Key.ToString(), out var key, out _) && !host.Proposers.Cache.Contains(key)

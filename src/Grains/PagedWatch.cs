@@ -16,7 +16,7 @@ internal sealed class PagedWatch : IAsyncDisposable
         _events = events.GetAsyncEnumerator(_end.Token);
     }
 
-    /// <summary>The query that asks for the events after the one taken last.</summary>
+    /// <summary>The query that resumes the watch after the last event that was fetched.</summary>
     public WatchQuery Rest { get; private set; }
 
     /// <returns>Completes when there is an event to take; false if the node has ended the watch.</returns>

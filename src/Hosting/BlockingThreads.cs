@@ -8,7 +8,9 @@ internal sealed class BlockingThreads(string name, int maxThreads)
 {
     private static readonly TimeSpan IdleLifetime = TimeSpan.FromSeconds(10);
 
-    /// <summary>The work that no thread has taken yet. Also the lock for the two counts.</summary>
+    /// <summary>
+    /// The work that no thread has taken yet. Also the lock for <c>_threads</c> and <c>_idleThreads</c>.
+    /// </summary>
     private readonly Queue<Action> _waiting = new();
     private int _threads;
     private int _idleThreads;

@@ -19,7 +19,10 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     /// </summary>
     private const int BackgroundThreads = 6;
 
-    /// <summary>The threads of <see cref="DiskReads"/>, which bounds their number itself.</summary>
+    /// <summary>
+    /// The threads for disk reads. The pool has no limit, because <see cref="DiskReads"/> limits the concurrent reads
+    /// itself.
+    /// </summary>
     private readonly BlockingThreads _readers = new("disk read", int.MaxValue);
     private readonly BlockingThreads _background = new("background", BackgroundThreads);
 

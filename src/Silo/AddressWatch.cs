@@ -4,8 +4,9 @@ using System.Net.Sockets;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Notices that a silo has joined under an address that its name no longer has: DNS may still give the old address of a
-/// node that has just moved. The addresses of the machine cannot decide this, because it may be behind NAT.
+/// Detects that a silo has joined under an IP address to which its host name no longer resolves: DNS may still give the
+/// old address of a node that has just moved. The machine's own addresses cannot reveal this, because it may be behind
+/// NAT.
 /// </summary>
 internal sealed class AddressWatch(IPAddress joined, Func<CancellationToken, Task<IPAddress[]>> resolve)
 {

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// Chooses among the addresses of a silo's name. Other silos dial only the one that it advertises, so that must not be
-/// on a network that drops packets. A connection to another node shows which network works.
+/// Chooses which IP address a silo advertises if its host name has several. Other silos connect only to that one, so it
+/// must not be on a network that drops packets. A connection to another node shows which network works.
 /// </summary>
 internal static class AdvertisedAddress
 {

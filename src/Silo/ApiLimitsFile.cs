@@ -5,7 +5,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Silo;
 
-/// <summary>The "limits" of the cluster file.</summary>
+/// <summary>Reads the "limits" section of the cluster file.</summary>
 internal static class ApiLimitsFile
 {
     private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web)

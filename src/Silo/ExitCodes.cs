@@ -7,10 +7,14 @@ namespace OrleansKv.Silo;
 /// <remarks>docs/troubleshooting.md, Exit codes.</remarks>
 internal static class ExitCodes
 {
-    /// <summary>The failure may be temporary, such as a full disk or a port in use: start the node again.</summary>
+    /// <summary>
+    /// The exit code for a failure that may be temporary, such as a full disk or a port in use: start the node again.
+    /// </summary>
     public const int Failed = 1;
 
-    /// <summary>Every start would end in the same way until something is changed.</summary>
+    /// <summary>
+    /// The exit code for a failure that a restart would only repeat, until an operator fixes its cause.
+    /// </summary>
     /// <remarks>EX_CONFIG of sysexits.h.</remarks>
     public const int NotRestartable = 78;
 

@@ -63,7 +63,10 @@ internal static class SiloFactory
         return builder.Build();
     }
 
-    /// <summary>The membership begins from the time of the store, which one wrong clock does not move.</summary>
+    /// <summary>
+    /// Bases the silo's generation and membership timestamps on the cluster's clock, which one node's wrong clock
+    /// cannot shift.
+    /// </summary>
     private static void UseStoreTime(IServiceCollection services, TimeProvider store)
     {
         services.AddKeyedSingleton<TimeProvider>(TimeProviderNames.Membership, new MembershipTime(store));

@@ -23,7 +23,7 @@ internal sealed class SiloHost(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long to wait for a disposal that the end of the process makes unnecessary anyway.</summary>
+    /// <summary>How long to wait for the silo's disposal when the process is about to exit anyway.</summary>
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace OrleansKv.Silo;
 
 /// <summary>
-/// SIGTERM, SIGINT (Ctrl-C), SIGQUIT and SIGHUP (its terminal was closed) stop the node, at any time. A second signal
-/// has no effect: the stop is bounded in time, and SIGKILL does not harm the store.
+/// Stops the node, at any time, on SIGTERM, SIGINT (Ctrl-C), SIGQUIT or SIGHUP (its terminal was closed). A second
+/// signal has no effect: the stop is bounded in time, and SIGKILL does not harm the store.
 /// </summary>
 internal static class StopSignals
 {

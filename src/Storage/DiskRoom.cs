@@ -1,20 +1,20 @@
 namespace OrleansKv.Storage;
 
-/// <summary>How much a store may still grow.</summary>
+/// <summary>How close a store is to running out of space, which determines the writes that it refuses.</summary>
 public enum DiskRoom
 {
-    /// <summary>There is room.</summary>
+    /// <summary>There is enough free space for all writes.</summary>
     Ample,
 
-    /// <summary>The reserve has been reached: this node reports it, and clients' values are refused.</summary>
+    /// <summary>Free space is down to the reserve: this node reports that, and clients' values are refused.</summary>
     Low,
 
-    /// <summary>A quarter of the reserve is used: the acceptor refuses new values too.</summary>
+    /// <summary>A quarter of the reserved disk space is used: the acceptor itself refuses new values too.</summary>
     Full,
 
     /// <summary>
-    /// Three quarters of the reserve are used: the acceptor refuses deletes too, until compaction has made room. What
-    /// is left is for that, for clears and for promises.
+    /// Three quarters of the reserved disk space are used: the acceptor refuses deletes too, until compaction has made
+    /// room. The rest is kept for compaction, clears and Paxos promises.
     /// </summary>
     Exhausted,
 }

@@ -37,7 +37,8 @@ public interface IAcceptorStore : IRows, IDisposable
     string? Loss { get; }
 
     /// <summary>
-    /// What this replica remembers of the disks of its peers, as of the last commit. One for each node.
+    /// The newest boot and the highest change number that this replica has seen of each peer's disk, as of the last
+    /// commit. They reveal a disk that was rolled back.
     /// </summary>
     IReadOnlyCollection<PeerStart> Peers { get; }
 
@@ -73,10 +74,12 @@ public interface IAcceptorStore : IRows, IDisposable
     /// <summary>The size of the files of the store, in bytes. For status.</summary>
     long DiskBytes { get; }
 
-    /// <summary>Whether values may still be stored. Any thread.</summary>
+    /// <summary>
+    /// How close the store is to running out of space, which decides whether values may still be stored. Thread-safe.
+    /// </summary>
     DiskRoom Room { get; }
 
-    /// <summary>The register as of the last commit; null when absent. Any thread.</summary>
+    /// <summary>Reads a key's register as of the last commit; null when absent. Thread-safe.</summary>
     Register? Read(Key key);
 
     /// <summary>Whether <see cref="Read"/> would return without reading the disk. Any thread.</summary>
@@ -86,8 +89,8 @@ public interface IAcceptorStore : IRows, IDisposable
     bool IsInMemoryToOverwrite(Key key, Ballot accepted, long epoch) => IsInMemory(key);
 
     /// <summary>
-    /// Brings the key's row into memory, and blocks while the disk is read. Any thread. It returns no row, because a
-    /// commit may outdate that before the caller uses it.
+    /// Loads the key's row into memory, and blocks while the disk is read. Thread-safe. The row is not returned,
+    /// because a commit may replace it before the caller uses it.
     /// </summary>
     void Fetch(Key key)
     {
@@ -107,7 +110,8 @@ public interface IAcceptorStore : IRows, IDisposable
     Register? ReadToOverwrite(Key key, Ballot accepted, long epoch) => Read(key);
 
     /// <summary>
-    /// <see cref="Read"/>, for catch-up: no client is using the key, so nothing is cached. Any thread.
+    /// Reads a key's register like <see cref="Read"/>, but without caching it. For catch-up, where no client is using
+    /// the key. Thread-safe.
     /// </summary>
     Register? ReadOnce(Key key) => Read(key);
 
@@ -130,7 +134,7 @@ public interface IAcceptorStore : IRows, IDisposable
     void Commit(StoreBatch batch);
 
     /// <summary>
-    /// The change number of a peer up to which this replica has examined all its changes; 0 at first.
+    /// Returns the change number up to which this replica has examined all of a peer's changes; 0 at first.
     /// </summary>
     long Progress(NodeId peer, Guid peerDisk);
 
@@ -143,7 +147,10 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </remarks>
     IReadOnlyList<ChangedKey> Changes(long since, int limit);
 
-    /// <summary>The first or the last keys of a span, in byte order; including tombstones and promises.</summary>
+    /// <summary>
+    /// Lists up to a limit of the keys in a range, in ascending or descending byte order. Includes keys that have only
+    /// a tombstone or a promise.
+    /// </summary>
     IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit);
 
     void IRows.Visit(KeySpan span, bool descending, Func<Key, Register, bool> next)
@@ -186,7 +193,8 @@ public interface IAcceptorStore : IRows, IDisposable
     UInt128? TryGetAllHeads() => null;
 
     /// <summary>
-    /// Whether a pass in key order mostly reads the disk in sequence. Large records lie in the order of their changes.
+    /// Whether a scan in key order mostly reads the disk sequentially. Large records are stored in the order in which
+    /// they were written instead.
     /// </summary>
     bool IsMostlySorted => true;
 
@@ -200,13 +208,15 @@ public interface IAcceptorStore : IRows, IDisposable
     long? HighestRevision => null;
 
     /// <summary>
-    /// Hashes the values of the current clear epoch after a key, up to another one, as they are on the disk: no cache
-    /// may hide what is wrong there. It covers a few hundred keys at most. Any thread; blocks while the disk is read.
+    /// Hashes the values of the current clear epoch in a range of keys, for a few hundred keys at most. They are read
+    /// from the disk, so that no cache can hide damage. Thread-safe; blocks while the disk is read.
     /// </summary>
     /// <param name="upTo">Null: to the last key.</param>
     RangeDigest Digest(string? after, string? upTo);
 
-    /// <summary>What is on the disk for a key, past all caches. Any thread.</summary>
+    /// <summary>
+    /// Reads a key's row from the disk, bypassing all caches, in a form that replicas can compare. Thread-safe.
+    /// </summary>
     StoredCopy ReadCopy(Key key);
 }
 
@@ -227,7 +237,10 @@ public static class StoreExtensions
         row?.Entry is { IsTombstone: false, Lock: null } entry && entry.Epoch == epoch;
 }
 
-/// <summary>A key whose row was stored under a change number.</summary>
+/// <summary>
+/// An item of a replica's list of changes: a change number, the key that was stored under it, and the key's accepted
+/// ballot.
+/// </summary>
 /// <param name="Accepted">None when the register was only promised.</param>
 /// <param name="ExpiresAt">
 /// When the value expires; 0: never; or <see cref="MustBeRead"/>. Not transmitted between nodes: always 0 there.

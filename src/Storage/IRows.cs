@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>The rows of a replica in the order of their keys: as they are now, or as a snapshot has them.</summary>
+/// <summary>Read access to a replica's rows in key order, either the current ones or those of a snapshot.</summary>
 public interface IRows
 {
     /// <summary>
@@ -12,11 +12,11 @@ public interface IRows
     /// </summary>
     ReplicaState State { get; }
 
-    /// <summary>Passes the rows of a span to a function until it returns false. Any thread.</summary>
+    /// <summary>Passes the rows of a key range to a function, until the function returns false. Thread-safe.</summary>
     void Visit(KeySpan span, bool descending, Func<Key, Register, bool> next);
 
     /// <summary>
-    /// <see cref="Visit"/> for a pass over many rows in ascending order: it decodes little, and caches nothing.
+    /// Visits rows like <see cref="Visit"/>, but for long ascending scans: decodes little, and caches nothing.
     /// </summary>
     void VisitRecords(KeySpan span, Func<RecordView, bool> next)
     {
@@ -25,7 +25,10 @@ public interface IRows
     }
 }
 
-/// <summary>What a store held between two commits (rule R79). It keeps superseded records on the disk.</summary>
+/// <summary>
+/// A read-only view of a store as it was between two commits (rule R79). While the view is open, superseded records
+/// stay on the disk.
+/// </summary>
 /// <remarks>It may be disposed while it is read: a visit then ends early, and <see cref="IsOpen"/> is false.</remarks>
 public interface IStoreSnapshot : IRows, IDisposable
 {

@@ -32,7 +32,7 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
         ? new(1, LocksOf(entry), HashOf(key, Ballot.None, 0), 0)
         : new(0, LocksOf(entry), HashOf(key, accepted, 0), 0);
 
-    /// <summary>Computes the sums by reading all rows, a page at a time.</summary>
+    /// <summary>Computes the counts and hash sums by reading all rows, a page at a time.</summary>
     /// <returns>Null if it had to stop.</returns>
     public static KeyCensus? Of(IRows rows, Func<bool>? mustStop = null)
     {
@@ -54,7 +54,8 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
     }
 
     /// <summary>
-    /// Decodes the sums. The counts may be negative if summing began on a store that already had rows.
+    /// Decodes stored counts and hash sums. The counts may be negative if summing began on a store that already had
+    /// rows.
     /// </summary>
     public static KeyCensus Read(ref ByteReader from) => new(
         (long)from.UInt64(), (long)from.UInt64(), new(from.UInt64(), from.UInt64()), new(from.UInt64(), from.UInt64()));
@@ -72,7 +73,7 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
     public static KeyCensus operator -(KeyCensus a, KeyCensus b) =>
         new(a.Values - b.Values, a.Locks - b.Locks, a.Keys - b.Keys, a.Heads - b.Heads);
 
-    /// <summary>The sums after a row is replaced.</summary>
+    /// <summary>Returns the counts and hash sums after one key's row is replaced.</summary>
     internal KeyCensus After(Key key, Register? before, Register? after, long epoch)
     {
         var sums = this with { Heads = Heads - HeadOf(key, before) + HeadOf(key, after) };

@@ -17,7 +17,7 @@ public readonly record struct KeySpan(string From, string? To)
 
     public bool IsEmpty => !IsBelow(From, To);
 
-    /// <summary>The smallest text above a key.</summary>
+    /// <summary>Returns the smallest string that sorts after a key.</summary>
     public static string Above(string key) => key + '\0';
 
     /// <summary>
@@ -59,12 +59,15 @@ public readonly record struct KeySpan(string From, string? To)
     public KeySpan Within(KeySpan other) =>
         new(IsBelow(From, other.From) ? other.From : From, To is not null && IsBelow(To, other.To) ? To : other.To);
 
-    /// <summary>What is left for a scan that has passed this key.</summary>
+    /// <summary>Returns the part of this range that remains after a scan has passed the given key.</summary>
     public KeySpan After(string key, bool descending) => Beyond(descending ? key : Above(key), descending);
 
-    /// <summary>What is left for a scan that has reached this bound.</summary>
+    /// <summary>Returns the part of this range that remains when a scan has reached the given bound.</summary>
     public KeySpan Beyond(string bound, bool descending) => Within(descending ? new("", bound) : new(bound, null));
 
-    /// <summary>What a scan has covered when it reaches this bound; null: it has reached the end.</summary>
+    /// <summary>
+    /// Returns the part of this range that a scan has covered on reaching the given bound; the whole range if the bound
+    /// is null.
+    /// </summary>
     public KeySpan UpTo(string? bound, bool descending) => bound is null ? this : Beyond(bound, !descending);
 }

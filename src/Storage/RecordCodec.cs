@@ -29,7 +29,8 @@ internal static class RecordCodec
     }
 
     /// <summary>
-    /// Checks a register before it is written, so that no start finds a record that it must refuse.
+    /// Validates a register before it is written, so that the store never holds a record that it would reject after a
+    /// restart.
     /// </summary>
     /// <exception cref="InvalidOperationException">The register violates an invariant or a limit: a bug.</exception>
     public static void ThrowIfUnreadable(Key key, Register? register)

@@ -34,7 +34,7 @@ public readonly ref struct RecordView
     /// <summary>The clear epoch of the entry.</summary>
     public long Epoch { get; }
 
-    /// <summary>About the size of the entry; the same on all replicas.</summary>
+    /// <summary>The approximate size of the entry, in bytes; the same on all replicas.</summary>
     public int Bytes { get; }
 
     /// <summary>The entry in the encoding of <see cref="EntryCodec"/>; empty if there is none.</summary>

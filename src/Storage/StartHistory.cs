@@ -3,14 +3,16 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>One start of a replica.</summary>
+/// <summary>
+/// A record of one opening of a replica's store: a random id, and the change number that the store had then.
+/// </summary>
 /// <param name="Id">Random, drawn whenever the store is opened: two copies of a folder have different starts.</param>
 /// <param name="Recovered">The change number that the store held when it was opened.</param>
 public readonly record struct StoreStart(Guid Id, long Recovered);
 
 /// <summary>
-/// The recent starts of a disk, one for each opening of its store. A peer that remembers an earlier start can tell from
-/// them whether the disk has been rolled back since, and so has forgotten votes (rules R37 to R41).
+/// The record of the last few times that a store was opened. A peer that remembers an earlier opening can tell from
+/// this record whether the disk has been rolled back since, and so has forgotten votes (rules R37 to R41).
 /// </summary>
 /// <param name="Boot">The number of the newest start, at least 1.</param>
 /// <param name="Newest">
@@ -19,23 +21,25 @@ public readonly record struct StoreStart(Guid Id, long Recovered);
 /// </param>
 public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 {
-    /// <summary>The number of starts that are kept. A peer that has missed more can check only these.</summary>
+    /// <summary>
+    /// How many of the store's most recent openings are recorded. A peer that has missed more can check only these.
+    /// </summary>
     public const int Kept = 8;
 
-    /// <summary>The newest start.</summary>
+    /// <summary>The most recent opening of the store.</summary>
     public StoreStart Current => Newest.IsDefaultOrEmpty ? default : Newest[0];
 
-    /// <summary>The history of a new disk.</summary>
+    /// <summary>Creates the history of a store that is opened for the first time.</summary>
     public static StartHistory First(Guid id) => new(1, [new(id, 0)]);
 
-    /// <summary>The history after one more start.</summary>
+    /// <summary>Returns this history with one more opening of the store.</summary>
     /// <param name="recovered">The change number that the store holds.</param>
     public StartHistory Next(Guid id, long recovered) => new(
         Boot + 1, [new(id, recovered), .. (Newest.IsDefault ? [] : Newest).Take(Kept - 1)]);
 
     /// <summary>
-    /// Why a disk with these starts cannot be what a peer saw of it earlier: it was restored from an older copy,
-    /// lost its newest changes, or was copied and the copy was started.
+    /// Checks this history against what a peer saw of the disk earlier, and describes any conflict: the disk was
+    /// restored from an older copy, has lost its newest changes, or was copied and a node was started on the copy.
     /// </summary>
     /// <returns>Null if what was seen is a part of this history.</returns>
     public string? Contradicts(PeerStart seen)
@@ -61,7 +65,10 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
     public override int GetHashCode() => HashCode.Combine(Boot, Current);
 }
 
-/// <summary>What a replica remembers of the disk of a peer.</summary>
+/// <summary>
+/// The newest boot and the highest change number that a replica has seen of a peer's disk. They reveal if that disk is
+/// later rolled back.
+/// </summary>
 /// <param name="Boot">The newest start that it has seen of this disk.</param>
 /// <param name="Start">The id of that start.</param>
 /// <param name="Seen">
@@ -69,7 +76,10 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 /// </param>
 public readonly record struct PeerStart(NodeId Node, Guid Disk, long Boot, Guid Start, long Seen);
 
-/// <summary>The starts of disks as bytes; the same in a hello and on disk.</summary>
+/// <summary>
+/// Encodes and decodes the records of when stores were opened, such as a <see cref="StartHistory"/>. The format is the
+/// same in the peer handshake and on disk.
+/// </summary>
 public static class StartCodec
 {
     public static void Write(ByteWriter to, StartHistory starts)

@@ -26,7 +26,9 @@ public sealed class StoreBatch
 
     public List<PeerProgress> Progress { get; } = [];
 
-    /// <summary>What is to be remembered of the disks of peers; replaces what the store has of these nodes.</summary>
+    /// <summary>
+    /// The newly seen boots and change numbers of peers' disks. Each replaces the stored record for its node.
+    /// </summary>
     public List<PeerStart> Peers { get; } = [];
 
     /// <summary>Marks this disk as one that must never vote again, and says why. Null: unchanged.</summary>
@@ -54,5 +56,8 @@ public sealed class StoreBatch
     public long NumberBeforeRows(long last) => State is null && Configuration is null ? last : last + 1;
 }
 
-/// <summary>All changes of the peer's disk up to this change number have been examined.</summary>
+/// <summary>
+/// A replica's progress in catching up with a peer: the change number up to which it has examined all changes on that
+/// peer's disk.
+/// </summary>
 public readonly record struct PeerProgress(NodeId Peer, Guid PeerDisk, long Change);

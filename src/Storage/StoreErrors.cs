@@ -1,6 +1,8 @@
 namespace OrleansKv.Storage;
 
-/// <summary>The reasons why a store cannot be opened, read or written, and what the operator can do.</summary>
+/// <summary>
+/// Creates the errors for a store that cannot be opened, read or written, with advice for the operator.
+/// </summary>
 internal static class StoreErrors
 {
     private const string Lost =
@@ -41,7 +43,9 @@ internal static class StoreErrors
         IsDamage = true,
     };
 
-    /// <summary>Damage that could not be recorded: the next start may not see it.</summary>
+    /// <summary>
+    /// The error for damage that could not be recorded on disk, and so may go unnoticed after a restart.
+    /// </summary>
     public static StoreException NotRecorded(string folder, StoreException damage, Exception why) => new(
         $"{damage.Message} This could not be recorded in {folder} ({OneLine(why.Message)}): do not start a node on it "
         + "again.",

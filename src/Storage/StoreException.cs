@@ -4,7 +4,7 @@ namespace OrleansKv.Storage;
 public sealed class StoreException(string message, Exception? inner = null) : IOException(message, inner)
 {
     /// <summary>
-    /// Something that was stored is gone or altered: the disk must never vote again. Otherwise the store is intact as
+    /// Whether stored data is lost or altered, so that the disk must never vote again. If false, the store is intact as
     /// far as is known, but cannot be used now.
     /// </summary>
     public bool IsDamage { get; init; }

@@ -64,8 +64,8 @@ internal sealed class StoreFolder : IDisposable
     }
 
     /// <summary>
-    /// Takes the lock without a change to the folder, which may be on a disk that can only be read. A folder without
-    /// the lock file is used by no process.
+    /// Locks a data folder without modifying it, since it may be on a read-only disk. If the folder has no lock file,
+    /// no process is using it.
     /// </summary>
     /// <returns>Null when the folder has no lock file.</returns>
     /// <exception cref="StoreException">Another process has locked it.</exception>
@@ -103,13 +103,15 @@ internal sealed class StoreFolder : IDisposable
 
     public static string DatabaseIn(string folder) => System.IO.Path.Combine(folder, "store");
 
-    /// <summary>A database that is being created; it is renamed when it is complete.</summary>
+    /// <summary>The temporary path at which a new database is built, before it is renamed into place.</summary>
     public static string NewDatabaseIn(string folder) => DatabaseIn(folder) + ".new";
 
-    /// <summary>Hard links to the files of the store while it is scrubbed.</summary>
+    /// <summary>The path of the folder that holds hard links to the store's files during a scrub.</summary>
     public static string ScrubIn(string folder) => DatabaseIn(folder) + ".scrub";
 
-    /// <summary>Deletes the links of a scrub, and what RocksDB leaves when it is killed while it makes them.</summary>
+    /// <summary>
+    /// Deletes a scrub's hard links, and any leftovers of a process that was killed while RocksDB created them.
+    /// </summary>
     public static void DeleteScrub(string folder)
     {
         foreach (var links in new[] { ScrubIn(folder), ScrubIn(folder) + ".tmp" })

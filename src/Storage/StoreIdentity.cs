@@ -1,6 +1,8 @@
 namespace OrleansKv.Storage;
 
-/// <summary>The identity of a disk.</summary>
+/// <summary>
+/// Identifies a replica's store: its random disk id, its node, and the recent times that it was opened.
+/// </summary>
 /// <param name="DiskId">Random, generated when the store is created.</param>
 /// <param name="Starts">
 /// The recent starts of the store. Each opening adds one, with a random id and the current change number, and syncs it
@@ -8,14 +10,14 @@ namespace OrleansKv.Storage;
 /// </param>
 public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
 {
-    /// <summary>The number of this start.</summary>
+    /// <summary>The store's current boot number, which increases each time the store is opened.</summary>
     public long Boot => Starts.Boot;
 
     /// <summary>The identity of a new store.</summary>
     public static StoreIdentity New(Guid diskId, NodeId node, Guid start) =>
         new(diskId, node, StartHistory.First(start));
 
-    /// <summary>The identity after one more start.</summary>
+    /// <summary>Returns this identity with one more opening of the store recorded.</summary>
     /// <param name="recovered">The change number that the store holds.</param>
     public StoreIdentity Next(Guid start, long recovered) => this with { Starts = Starts.Next(start, recovered) };
 }

@@ -1,7 +1,8 @@
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The bounds of one store. The defaults suit a node with a few hundred MiB of free memory.
+/// The cache sizes, disk limits and other settings of one store. The defaults suit a node with a few hundred MiB of
+/// free memory.
 /// </summary>
 public sealed record StoreOptions
 {
@@ -29,19 +30,18 @@ public sealed record StoreOptions
     private const long MaxBallotBytes = 1L << 30;
 
     /// <summary>
-    /// Bytes of cached registers. Rows that were read once take up to a quarter more. Default
-    /// 16 MiB.
+    /// The size of the row cache, in bytes. Rows that were read only once take up to a quarter more. Default 16 MiB.
     /// </summary>
     public long CacheBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Rows whose ballots are kept in memory as fingerprints, in 16 bytes each. The table grows up to this size with
-    /// the store. Default 1,572,864, which is enough for 19 in 20 of a million keys.
+    /// The most rows whose ballots are kept in memory as fingerprints, in 16 bytes each. The table grows up to this
+    /// size with the store. Default 1,572,864, which is enough for 19 in 20 of a million keys.
     /// </summary>
     public int BallotFingerprints { get; init; } = 3 << 19;
 
     /// <summary>
-    /// Bytes of database blocks in memory. Default 32 MiB; the page cache of the system has the rest.
+    /// The size of RocksDB's block cache, in bytes. Default 32 MiB; the operating system's page cache has the rest.
     /// </summary>
     public long BlockCacheBytes { get; init; } = 32 * 1024 * 1024;
 
@@ -51,7 +51,9 @@ public sealed record StoreOptions
     /// </summary>
     public long MemtableBytes { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Bytes of logs above which the rows in memory are written to files. Default 64 MiB.</summary>
+    /// <summary>
+    /// The size of the write-ahead logs, in bytes, above which the memtables are flushed. Default 64 MiB.
+    /// </summary>
     public long LogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
@@ -71,7 +73,7 @@ public sealed record StoreOptions
     /// </summary>
     public bool HasBallast { get; init; }
 
-    /// <summary>The clock by which the free space is measured. Default: that of the system.</summary>
+    /// <summary>The clock that times the measurements of free space. Default: the system clock.</summary>
 #pragma warning disable RS0030 // a disk fills in the time of the machine, whatever the time of the protocol is
     public TimeProvider Time { get; init; } = TimeProvider.System;
 #pragma warning restore RS0030
@@ -112,13 +114,16 @@ public sealed record StoreOptions
     /// <summary>The memory that each of the <see cref="BallotFingerprints"/> takes.</summary>
     internal const int FingerprintBytes = 16;
 
-    /// <summary>Bytes of keys and small records in the first sorted level, and in one compaction.</summary>
+    /// <summary>
+    /// The target size, in bytes, of RocksDB's first sorted level, and the size limit of one compaction. Covers keys
+    /// and small records.
+    /// </summary>
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
 
-    /// <summary>Whether a log that is no longer needed is kept, to be written over.</summary>
+    /// <summary>Whether RocksDB keeps an obsolete write-ahead log file to reuse it.</summary>
     internal bool HasSpareLog { get; init; } = true;
 
-    /// <summary>Whether the disk is read past the page cache of the system.</summary>
+    /// <summary>Whether reads use direct I/O, which bypasses the operating system's page cache.</summary>
     internal bool HasDirectReads { get; init; }
 
     /// <summary>Whether damaged files and records are passed over, so that the rest can be read.</summary>
@@ -147,9 +152,9 @@ public sealed record StoreOptions
         };
     }
 
-    /// <summary>The reserve on a disk of this size.</summary>
+    /// <summary>Returns the bytes to keep free on a disk of this size.</summary>
     internal long ReserveOn(long diskBytes) => ReserveBytes ?? DefaultReserve(diskBytes);
 
-    /// <summary>256 MiB, or 5% of a smaller disk.</summary>
+    /// <summary>Returns the default bytes to keep free: 256 MiB or 5% of the disk, whichever is less.</summary>
     public static long DefaultReserve(long diskBytes) => Math.Min(256 << 20, diskBytes / 20);
 }

@@ -5,8 +5,8 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// What a replica has stored for a key, as it is on the disk, in a form that replicas can compare. The default: no row,
-/// or one that was only promised.
+/// A summary of a key's row on disk, with its ballot and a hash of its entry, by which replicas are compared. The
+/// default means no row, or a row with only a promise.
 /// </summary>
 /// <param name="Change">The change number under which this replica stored it.</param>
 /// <param name="Epoch">The clear epoch of the entry.</param>

@@ -3,14 +3,18 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// A register with its change number; null when the row was erased. An erasure has a change number too.
+/// A key with its register and the change number under which it was stored. The register is null if the row was erased;
+/// an erasure has a change number too.
 /// </summary>
 internal sealed record StoredRow(Key Key, Register? Register, long Change)
 {
     /// <summary>The approximate size of the row in memory, in bytes.</summary>
     public int Bytes { get; init; } = RowSize.Of(Key, Register);
 
-    /// <summary>The approximate size of its record and its change, in bytes; an erased row has neither.</summary>
+    /// <summary>
+    /// The approximate size on disk of the row's record and its entry in the index of changes, in bytes. An erased row
+    /// has neither.
+    /// </summary>
     public int BytesOnDisk => Register is null ? 0 : Bytes - RowSize.OnlyInMemory;
 
     /// <summary>

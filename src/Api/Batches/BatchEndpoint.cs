@@ -1,6 +1,6 @@
 namespace OrleansKv.Api.Batches;
 
-/// <summary>POST /_/batch: many operations in one request, each with its own result. Not atomic.</summary>
+/// <summary>Handles POST /_/batch: many operations in one request, each with its own result. Not atomic.</summary>
 internal sealed class BatchEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)

@@ -1,6 +1,8 @@
 namespace OrleansKv.Api.Batches;
 
-/// <summary>POST /_/txn: comparisons, then one of two lists of operations, atomically.</summary>
+/// <summary>
+/// Handles POST /_/txn, which evaluates comparisons and then runs one of two lists of operations, atomically.
+/// </summary>
 internal sealed class TransactionEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)

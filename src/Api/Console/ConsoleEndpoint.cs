@@ -22,7 +22,7 @@ internal sealed class ConsoleEndpoint(StatusRelay relay)
 
     private static readonly Dictionary<string, PageFile> Files = PageFile.LoadAll();
 
-    /// <summary>The paths of the page and its files.</summary>
+    /// <summary>The URL paths of the console's page and its static files.</summary>
     public static IEnumerable<string> Paths => [Page, Folder, .. Files.Keys.Select(name => Folder + name)];
 
     /// <summary>Handles the paths below /_/ui/ that are not files: relays a node's status, or answers 404.</summary>

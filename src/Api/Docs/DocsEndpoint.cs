@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Docs;
 
-/// <summary>GET /_/openapi.json, and the same document as a page.</summary>
+/// <summary>Serves the OpenAPI document: as JSON at /_/openapi.json, and as an HTML page.</summary>
 internal sealed class DocsEndpoint
 {
     private static readonly byte[] Document = Load();
@@ -45,7 +45,7 @@ internal sealed class DocsEndpoint
     }
 }
 
-/// <summary>The OpenAPI document as a page, generated from it, so that the two never differ.</summary>
+/// <summary>Renders the OpenAPI document as an HTML page, so that the two never differ.</summary>
 internal sealed class DocsPage
 {
     private const string Style = """

@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>A request that has been admitted.</summary>
+/// <summary>
+/// An HTTP request that has passed authorization and admission control, with its route and its caller.
+/// </summary>
 /// <param name="Path">The decoded path, without its leading slash and without any _/apps/{name}/ prefix.</param>
 internal sealed record ApiRequest(HttpContext Context, Route Route, string Path, QueryText Query, Caller Caller)
 {
@@ -25,7 +27,7 @@ internal sealed record ApiRequest(HttpContext Context, Route Route, string Path,
         sent is { } given ? given with { Age = AgeNow(given.Age, time) } : null;
 }
 
-/// <summary>A row of the table of routes.</summary>
+/// <summary>An HTTP route: its methods and path, the role that it requires, and its handler.</summary>
 /// <param name="Methods">
 /// The HTTP methods, as in an Allow header; "*" for all that no other route of the path handles.
 /// </param>

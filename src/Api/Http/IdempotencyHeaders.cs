@@ -4,7 +4,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>The headers by which a client's retry is recognized.</summary>
+/// <summary>Reads and writes the HTTP headers by which a client's retry is recognized.</summary>
 internal static class IdempotencyHeaders
 {
     public const string Header = "Idempotency-Key";

@@ -57,7 +57,7 @@ internal sealed class JsonBody
         return bytes.Length + (escaped * (Escape - 1) / Reservation.Copies);
     }
 
-    /// <summary>Answers with one object that a cache must not reuse.</summary>
+    /// <summary>Sends one JSON object as the response, and forbids caches to reuse it.</summary>
     /// <returns>Always null, which a route handler returns to say that it has responded.</returns>
     public static async ValueTask<Problem?> SendObjectAsync(HttpContext context, Action<Utf8JsonWriter> members)
     {

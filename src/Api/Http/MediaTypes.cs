@@ -4,7 +4,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>The media types of bodies and values.</summary>
+/// <summary>Validates the Content-Type of a request body, and chooses the one to send with a stored value.</summary>
 internal static class MediaTypes
 {
     /// <summary>

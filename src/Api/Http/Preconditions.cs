@@ -10,7 +10,8 @@ internal static class Preconditions
     private const string Any = "*";
 
     /// <summary>
-    /// The condition of a change. A condition that cannot be honored exactly is rejected rather than ignored.
+    /// Parses a write's condition from the headers and the query. A condition that cannot be honored exactly is
+    /// rejected rather than ignored.
     /// </summary>
     public static Parsed<Condition> OfChange(IHeaderDictionary headers, QueryText query)
     {
@@ -60,7 +61,8 @@ internal static class Preconditions
     }
 
     /// <summary>
-    /// Whether there is a header that applies to the change of one key: a condition or an Idempotency-Key.
+    /// Whether the request has a header that is meant for a single-key write: If-Match, If-None-Match or
+    /// Idempotency-Key.
     /// </summary>
     public static bool AreForOneKey(IHeaderDictionary headers) =>
         headers.IfMatch.Count + headers.IfNoneMatch.Count + headers[IdempotencyHeaders.Header].Count != 0;

@@ -168,7 +168,7 @@ internal static class Problems
     public static Problem UnsupportedType(string detail) => new(
         StatusCodes.Status415UnsupportedMediaType, "unsupported-type", "The body is not supported", detail);
 
-    /// <summary>An error that the server found while it read the body of a request.</summary>
+    /// <summary>The error response for a request whose body the web server could not read.</summary>
     public static Problem Broken(BadHttpRequestException error) =>
         new(error.StatusCode, "broken-request", "The request is malformed or too slow", error.Message);
 

@@ -4,7 +4,9 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>The raw target of a request, split into path and query; nothing in it is decoded yet.</summary>
+/// <summary>
+/// The target (URL) of an HTTP request as it was sent, split into path and query; nothing is decoded yet.
+/// </summary>
 internal readonly record struct RequestTarget(string Raw, int PathStart, int PathEnd)
 {
     /// <summary>The path without its first slash.</summary>
@@ -12,7 +14,7 @@ internal readonly record struct RequestTarget(string Raw, int PathStart, int Pat
 
     public QueryText Query => new(PathEnd < Raw.Length ? Raw.AsMemory(PathEnd + 1) : default);
 
-    /// <summary>Accepts "/path" and, as proxies send it, "http://host/path".</summary>
+    /// <summary>Parses a request target of the form "/path" or, as proxies send it, "http://host/path".</summary>
     public static bool TryParse(string raw, out RequestTarget target)
     {
         target = default;

@@ -35,7 +35,7 @@ internal static class ResultMap
             ? Problems.NoSuchKey(key)
             : ProblemOf(result);
 
-    /// <summary>The error for a take from a queue whose outcome is unknown.</summary>
+    /// <summary>The error response for a take from a queue that may or may not have removed the entry.</summary>
     /// <param name="entry">Writes the entry into the response, since it may no longer exist anywhere else.</param>
     public static Problem MayBeTaken(Action<System.Text.Json.Utf8JsonWriter> entry) =>
         ProblemOf(new WriteResult.Unknown(""))! with

@@ -94,7 +94,7 @@ internal static class Safeguards
     /// <summary>Whether a parameter's value turns it off, so that ignoring the parameter is harmless.</summary>
     public static bool IsOff(ReadOnlySpan<char> value) => value is "false" or "False" or "0";
 
-    /// <summary>Whether a change reads this parameter.</summary>
+    /// <summary>Whether the operation uses the query parameter with this name, rather than ignoring it.</summary>
     /// <param name="operation">The change's operation; null to ask whether any operation reads the parameter.</param>
     public static bool IsHonored(ReadOnlySpan<char> given, OperationInfo? operation)
     {
@@ -150,7 +150,9 @@ internal static class Safeguards
         return matched == stem.Length;
     }
 
-    /// <summary>Parameter names from other stores that mean the same, with advice on what to use instead.</summary>
+    /// <summary>
+    /// A group of synonymous parameter names from other stores, with advice on what to use here instead.
+    /// </summary>
     /// <param name="Member">
     /// The equivalent parameter here. An operation that ignores it may ignore these names too.
     /// </param>

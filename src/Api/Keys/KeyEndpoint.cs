@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Keys;
 
-/// <summary>Requests for one key, with any method.</summary>
+/// <summary>Handles the HTTP requests for a single key, with any method.</summary>
 internal sealed class KeyEndpoint(StoreEngine engine, ReadEndpoint reads, WriteEndpoint writes)
 {
     private const string Methods = "GET, HEAD, PUT, DELETE, POST";

@@ -5,7 +5,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace OrleansKv.Api.Keys;
 
-/// <summary>GET and HEAD of a key.</summary>
+/// <summary>Handles GET and HEAD requests for a key.</summary>
 internal sealed class ReadEndpoint(StoreEngine engine)
 {
     private const string Confirmed = "Confirmed";

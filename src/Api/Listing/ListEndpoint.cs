@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Listing;
 
-/// <summary>GET /_/keys and GET /_/apps.</summary>
+/// <summary>Handles GET /_/keys and GET /_/apps, which list keys and applications.</summary>
 internal sealed class ListEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
@@ -66,7 +66,7 @@ internal sealed class ListEndpoint(StoreEngine engine)
         return body.SendAsync(context);
     }
 
-    /// <summary>Writes the members of an entry.</summary>
+    /// <summary>Writes a listed key's name and revision as JSON members, and optionally its value and expiry.</summary>
     public static void Write(Utf8JsonWriter json, ListedKey listed, bool withValue)
     {
         var (key, entry) = listed;

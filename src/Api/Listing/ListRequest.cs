@@ -80,7 +80,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
 }
 
 /// <summary>
-/// Where a listing continues: the last key listed, in a form that needs no escaping in a query.
+/// Encodes and decodes a listing's cursor: the last key listed, in a form that needs no escaping in a query.
 /// </summary>
 internal static class Cursor
 {

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Primitives;
 namespace OrleansKv.Api;
 
 /// <summary>
-/// The host names by which clients may call the node. This prevents DNS rebinding: to a browser, a page whose own
-/// host name was made to resolve to the node's address has the same origin as the node. Only the Host header gives
-/// it away.
+/// The host names by which clients may call the node. Checking them prevents DNS rebinding: to a browser, a page whose
+/// own host name was made to resolve to the node's address has the same origin as the node. Only the Host header
+/// reveals that attack.
 /// </summary>
 /// <remarks>
 /// The framework's host filtering can neither answer with a problem nor allow all IP addresses, so only its name

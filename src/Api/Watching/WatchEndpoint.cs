@@ -5,7 +5,7 @@ using OrleansKv.Api.Security;
 
 namespace OrleansKv.Api.Watching;
 
-/// <summary>GET /_/watch.</summary>
+/// <summary>Handles GET /_/watch, which streams the changes of keys as server-sent events.</summary>
 internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory memory, IHostApplicationLifetime life)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
@@ -109,7 +109,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
     }
 }
 
-/// <summary>The query and the header of GET /_/watch.</summary>
+/// <summary>The options of a GET /_/watch request, parsed from its query and headers.</summary>
 internal sealed record WatchRequest(WatchQuery Query, bool WithValues)
 {
     private const string LastEventId = "Last-Event-ID";

@@ -73,7 +73,7 @@ public static class BackupCodec
         }
     }
 
-    /// <summary>The length of the content of the record that begins here.</summary>
+    /// <summary>Reads the length of a record's content from the record's header.</summary>
     /// <param name="head">The first <see cref="HeadBytes"/> bytes of the record.</param>
     /// <exception cref="FormatException">No record is that long.</exception>
     public static int LengthOf(ReadOnlySpan<byte> head) =>
@@ -138,7 +138,7 @@ public static class BackupCodec
         }
     }
 
-    /// <summary>The items of a whole page.</summary>
+    /// <summary>Decodes all records of a complete backup page.</summary>
     /// <exception cref="FormatException">It is damaged or incomplete.</exception>
     public static List<BackupItem> ReadAll(ReadOnlySpan<byte> page)
     {
@@ -161,7 +161,9 @@ public static class BackupCodec
 
     internal static BackupItem Read(ReadOnlySpan<byte> record) => Read(record[..HeadBytes], record[HeadBytes..]);
 
-    /// <summary>Verifies the checksum of an entry, and reads what the totals need.</summary>
+    /// <summary>
+    /// Verifies an entry record's checksum, and reads only its revision and whether it is deleted or has a history.
+    /// </summary>
     internal static (long Revision, bool IsDeleted, bool HasHistory) Peek(ReadOnlySpan<byte> record)
     {
         var content = record[HeadBytes..];

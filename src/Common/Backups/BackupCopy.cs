@@ -11,7 +11,9 @@ public interface IBackupSource
     /// <returns>Never <see cref="SnapshotPage.Unavailable"/>: a source retries that, or throws.</returns>
     Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation);
 
-    /// <summary>Pages of entries that were each read linearizably.</summary>
+    /// <summary>
+    /// Lists the keys and values page by page. Each key is read linearizably, but the listing is not a snapshot.
+    /// </summary>
     /// <param name="application">The application whose keys are listed; null for the ordinary keys.</param>
     IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(string? application, CancellationToken cancellation);
 
@@ -19,7 +21,7 @@ public interface IBackupSource
     Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// The history policies of the ordinary keys and of all applications, as far as they may be read.
+    /// Reads the history policies that the caller may see, for the ordinary keys and for all applications.
     /// </summary>
     Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<HistoryPolicy>>([]);
@@ -28,7 +30,9 @@ public interface IBackupSource
     Task<long?> HighestRevisionAsync(CancellationToken cancellation);
 }
 
-/// <summary>Copies a store into a backup: as of one instant if it can, and otherwise key by key.</summary>
+/// <summary>
+/// Copies a store into a backup: from a point-in-time snapshot if possible, and otherwise key by key.
+/// </summary>
 /// <param name="application">The application to copy; null copies the whole store.</param>
 public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
 {
@@ -45,10 +49,13 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// <summary>The number of keys copied so far. Any thread may read it.</summary>
     public long Keys => _totals.Keys;
 
-    /// <summary>Why the backup is not of one instant; null if it is.</summary>
+    /// <summary>Why the backup is not a point-in-time snapshot; null if it is one.</summary>
     public string? NoSnapshot { get; private set; }
 
-    /// <summary>Keys on which the snapshots disagreed: their last write may not have been answered yet.</summary>
+    /// <summary>
+    /// The number of keys on which the replicas' snapshots disagreed. Their last write may not have been acknowledged
+    /// yet.
+    /// </summary>
     public long Disputed { get; private set; }
 
     /// <summary>

@@ -3,23 +3,28 @@ using System.Security.Cryptography;
 
 namespace OrleansKv.Backups;
 
-/// <summary>The first bytes of a backup file: what it holds, and the digest of the rest. FORMAT.md.</summary>
+/// <summary>
+/// The header of a backup file: its cluster, times and totals, and a digest of the rest of the file. FORMAT.md
+/// describes the encoding.
+/// </summary>
 /// <param name="Digest">SHA-256 of everything after the header.</param>
 public sealed record BackupHeader(
     Guid ClusterId, DateTimeOffset Started, DateTimeOffset Ended, BackupTotals Totals, ReadOnlyMemory<byte> Digest)
 {
     public const int Bytes = 96;
 
-    /// <summary>The format of a file with keys of applications, which a program that knows none must refuse.</summary>
+    /// <summary>
+    /// The format version of a backup with application keys. Releases that do not support applications must refuse it.
+    /// </summary>
     public const int WithApplications = 2;
 
-    /// <summary>The format of a backup of one instant. It may have keys of applications.</summary>
+    /// <summary>The format version of a point-in-time backup, which may have application keys.</summary>
     public const int OfOneInstant = 3;
 
-    /// <summary>The format of a file with histories or their policies that was read key by key.</summary>
+    /// <summary>The format version of a key-by-key backup that has histories or history policies.</summary>
     public const int WithHistories = 4;
 
-    /// <summary>The format of a backup of one instant with histories or their policies.</summary>
+    /// <summary>The format version of a point-in-time backup that has histories or history policies.</summary>
     public const int OfOneInstantWithHistories = 5;
 
     private const int Latest = OfOneInstantWithHistories;

@@ -7,7 +7,7 @@ public abstract record BackupItem
     {
     }
 
-    /// <summary>A key with its value, as a snapshot or a linearizable read has it.</summary>
+    /// <summary>A backed-up key with its value, revision and expiry.</summary>
     /// <param name="ExpiresAt">Unix milliseconds; 0: never.</param>
     public sealed record Entry(Key Key, Value Value, long Revision, long ExpiresAt) : BackupItem
     {
@@ -18,7 +18,7 @@ public abstract record BackupItem
         /// <summary>The encoded history of the key, which only a node reads; empty: it has none.</summary>
         public ReadOnlyMemory<byte> History { get; init; }
 
-        /// <summary>The key is deleted, and is saved for its history alone. The value is empty.</summary>
+        /// <summary>Whether the key is deleted, and is saved only for its history. If so, the value is empty.</summary>
         public bool IsDeleted { get; init; }
 
         /// <param name="value">Null: the key is deleted.</param>
@@ -41,14 +41,14 @@ public abstract record BackupItem
     /// <summary>The history policies. If a file has them, they are its first record.</summary>
     public sealed record Policies(PolicyTable Table) : BackupItem;
 
-    /// <summary>The end of a page after which more keys follow.</summary>
+    /// <summary>The record that ends a page when more keys follow, with the cursor of the next page.</summary>
     /// <param name="Cursor">Where to continue.</param>
     public sealed record More(string Cursor) : BackupItem;
 
-    /// <summary>The end. A stream without it is not complete.</summary>
+    /// <summary>The final record of a backup, with its totals. A stream without this record is incomplete.</summary>
     public sealed record End(BackupTotals Totals, long UnixMilliseconds) : BackupItem;
 
-    /// <summary>The end of a page of a backup of one instant. It is never in a file.</summary>
+    /// <summary>The record that ends each page of a point-in-time backup. Never stored in a file.</summary>
     /// <param name="Cursor">Where to continue; null: this is the last page.</param>
     /// <param name="HighestRevision">
     /// The highest revision of all rows of the page, including deleted ones, and of the replicas' revision floors,

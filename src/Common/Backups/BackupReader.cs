@@ -10,7 +10,7 @@ public sealed class BackupReader : IDisposable
 
     private readonly FileStream _file;
 
-    /// <summary>Where the records begin.</summary>
+    /// <summary>The file offset of the first record.</summary>
     private readonly long _body;
 
     private BackupReader(string name, FileStream file, long body, BackupHeader header) =>
@@ -19,7 +19,7 @@ public sealed class BackupReader : IDisposable
     /// <summary>The path that the user gave.</summary>
     public string Name { get; }
 
-    /// <summary>Where another process can read the backup, as long as this reader is open.</summary>
+    /// <summary>A path at which another process can read the backup, as long as this reader is open.</summary>
     public string FullPath => _file.Name;
 
     public BackupHeader Header { get; }
@@ -32,7 +32,9 @@ public sealed class BackupReader : IDisposable
     /// </summary>
     public (int Before, int After) Stray { get; private init; }
 
-    /// <summary>Verifies header and digest: no byte of the backup was changed, removed or added.</summary>
+    /// <summary>
+    /// Opens a backup file, and verifies by its header and digest that no byte was changed, removed or added.
+    /// </summary>
     /// <param name="pipe">The stream to read if the path stands for a pipe; otherwise null.</param>
     /// <param name="temporary">The folder for a copy of a pipe, or of the content of a gzip file.</param>
     /// <exception cref="BadBackupException">The file is no backup, or it is damaged.</exception>
@@ -69,7 +71,9 @@ public sealed class BackupReader : IDisposable
         }
     }
 
-    /// <summary>All entries, each with a checksum of its own. The end must have the totals of the header.</summary>
+    /// <summary>
+    /// Reads all entries, and verifies the checksum of each. The totals in the final record must match the header.
+    /// </summary>
     /// <exception cref="BadBackupException">The file is not a backup, although its digest is right.</exception>
     public IEnumerable<BackupItem.Entry> Entries()
     {
@@ -203,10 +207,10 @@ public sealed class BackupReader : IDisposable
     }
 }
 
-/// <summary>A file cannot be restored. The message says why, and what to do.</summary>
+/// <summary>Thrown when a file cannot be restored as a backup. The message says why, and what to do.</summary>
 public sealed class BadBackupException(string path, string why)
     : Exception($"'{path}' cannot be restored: {why.TrimEnd('.')}. Use another backup.")
 {
-    /// <summary>The first bytes of the file, which may show what else it is.</summary>
+    /// <summary>The first bytes of the rejected file, from which a caller may recognize its actual format.</summary>
     public ReadOnlyMemory<byte> Head { get; init; }
 }

@@ -50,7 +50,7 @@ public sealed class BackupRecords
         Count(entry.Revision, entry.IsDeleted, !entry.History.IsEmpty);
     }
 
-    /// <summary>Adds a value without a history. The texts are in UTF-8.</summary>
+    /// <summary>Adds an entry without a history. The key and the media type are in UTF-8.</summary>
     public void Add(
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> contentType, ReadOnlySpan<byte> value, long revision, long expiresAt)
     {

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 
 namespace OrleansKv.Backups;
 
-/// <summary>Writes a backup, which gets its name once it is complete and synced.</summary>
+/// <summary>Writes a backup file under a temporary name, and renames it once it is complete and synced.</summary>
 public sealed class BackupWriter : IDisposable
 {
     private readonly PartFile _part;
@@ -32,7 +32,7 @@ public sealed class BackupWriter : IDisposable
     /// </summary>
     public Action<int>? BeforeWrite { get; init; }
 
-    /// <summary>Called soon after the instant of a snapshot, and again if the backup starts over.</summary>
+    /// <summary>Called soon after the backup's snapshot is taken, and again if the backup starts over.</summary>
     public Action? AfterCut { get; init; }
 
     /// <summary>Discards all records.</summary>
@@ -69,7 +69,7 @@ public sealed class BackupWriter : IDisposable
         return bytes;
     }
 
-    /// <summary>Deletes what was written, unless it is complete.</summary>
+    /// <summary>Closes the backup file, and deletes it if it is unfinished.</summary>
     public void Dispose()
     {
         try

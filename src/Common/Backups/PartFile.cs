@@ -1,8 +1,8 @@
 namespace OrleansKv.Backups;
 
 /// <summary>
-/// A file that is written under another name, FILE.kv-part, and gets its name once it is complete. Only its owner can
-/// read it, and only one process at a time writes it. If FILE is a link, the file that it names is replaced.
+/// A file that is written as FILE.kv-part, and renamed to FILE once it is complete. Only its owner can read it, and
+/// only one process at a time writes it. If FILE is a symbolic link, the link's target is replaced.
 /// </summary>
 public sealed class PartFile : IDisposable
 {
@@ -77,7 +77,7 @@ public sealed class PartFile : IDisposable
         }
     }
 
-    /// <summary>The file that a link names, which may not exist yet.</summary>
+    /// <summary>Resolves a symbolic link to its target, which may not exist yet.</summary>
     private static string Followed(string path)
     {
         const int MostLinks = 40; // as Linux; a circle is an error when the file is created

@@ -1,6 +1,8 @@
 namespace OrleansKv.Backups;
 
-/// <summary>A page of a backup of one instant, or why there is none.</summary>
+/// <summary>
+/// The result of reading one page of a point-in-time backup: the page, or the reason for the failure.
+/// </summary>
 public abstract record SnapshotPage
 {
     private SnapshotPage()

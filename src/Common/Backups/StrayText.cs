@@ -4,8 +4,8 @@ using System.IO.Compression;
 namespace OrleansKv.Backups;
 
 /// <summary>
-/// Finds messages before and after a backup. They get there when standard error shares its file: nohup and wrapper
-/// scripts write some, and so did kv up to 0.3.
+/// Finds console output that ended up in a backup file, before or after the backup itself. That happens when standard
+/// error goes to the same file: nohup and wrapper scripts print messages, and so did kv up to 0.3.
 /// </summary>
 internal static class StrayText
 {
@@ -16,7 +16,10 @@ internal static class StrayText
 
     private const int Piece = 64 * 1024;
 
-    /// <summary>The control characters that no message has. A backup and a gzip file begin with some.</summary>
+    /// <summary>
+    /// The control characters that never occur in console messages, and so reveal binary data. Backups and gzip files
+    /// begin with some.
+    /// </summary>
     private static readonly SearchValues<byte> Binary = SearchValues.Create(
         [.. Enumerable.Range(0, ' ').Where(c => c is not ((>= '\a' and <= '\r') or '\e')).Select(c => (byte)c)]);
 

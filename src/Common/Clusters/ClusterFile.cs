@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace OrleansKv;
 
 /// <summary>
-/// cluster.json, the same for all nodes: who they are and how to reach them. Its other options only tune a node, which
-/// reads them from the same <see cref="Parse"/>.
+/// The contents of cluster.json, which is the same for all nodes: their names and addresses. The file's other options
+/// only tune a node, which reads them through <see cref="Parse"/>.
 /// </summary>
 /// <param name="Membership">
 /// Where Orleans' membership table is kept: a keyword such as "none", or database options; null for the default.
@@ -25,7 +25,7 @@ public sealed record ClusterFile(
         AllowDuplicateProperties = false,
     };
 
-    /// <summary>The options in the file, as they were written.</summary>
+    /// <summary>Reads a cluster file into a JSON object, with its options as they were written.</summary>
     /// <exception cref="JsonException">It is not a JSON object.</exception>
     public static JsonObject Parse(string path) =>
         JsonNode.Parse(File.ReadAllText(path), documentOptions: Format) as JsonObject

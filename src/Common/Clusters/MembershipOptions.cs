@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace OrleansKv;
 
-/// <summary>Where the membership table of the silos is; used only with Orleans.</summary>
+/// <summary>
+/// The settings that say where Orleans' membership table is stored. Used only if the nodes run silos.
+/// </summary>
 /// <param name="Invariant">
 /// "quorum" (in the store itself), "System.Data.SQLite" (a file, one machine) or "Npgsql" (PostgreSQL).
 /// </param>
@@ -11,9 +13,9 @@ public sealed record MembershipOptions(
     [property: Description("System.Data.SQLite, Npgsql")] string Invariant,
     [property: Description("a connection string"), PasswordPropertyText(true)] string ConnectionString)
 {
-    /// <summary>The nodes run without silos.</summary>
+    /// <summary>The value of the "membership" option that makes the nodes run without silos.</summary>
     public const string None = "none";
 
-    /// <summary>The table is in the store itself.</summary>
+    /// <summary>The setting that keeps the membership table in the store itself.</summary>
     public static readonly MembershipOptions Quorum = new("quorum", "");
 }

@@ -13,11 +13,17 @@ public sealed record NodeAddress(
 {
     public const int DefaultPort = 3000;
 
-    /// <summary>HTTP at this port; the peer, silo and gateway ports are 100, 200 and 300 above.</summary>
+    /// <summary>
+    /// Creates a node's addresses from its host and HTTP port. The peer, silo and gateway ports are 100, 200 and 300
+    /// higher.
+    /// </summary>
     public static NodeAddress At(string host, int port = DefaultPort) =>
         new($"{host}:{port}", $"{host}:{port + 100}", $"{host}:{port + 200}", $"{host}:{port + 300}");
 }
 
-/// <summary>The object "listen" of a node: IP addresses and ports, for example behind an address translation.</summary>
+/// <summary>
+/// A node's "listen" section: the IP addresses and ports to bind if they differ from those that others connect to, as
+/// behind NAT.
+/// </summary>
 public sealed record ListenAddresses(
     string? Http = null, string? Peer = null, string? Silo = null, string? Gateway = null);

@@ -9,14 +9,16 @@ public interface IHistoryStore
     /// <summary>Reads the history of a key, linearizably.</summary>
     Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken);
 
-    /// <summary>The keys that have a value or a history, in ascending order, each read linearizably.</summary>
+    /// <summary>
+    /// Lists one page of the keys that have a value or a history, in ascending order. Each is read linearizably.
+    /// </summary>
     Task<HistoryPage?> ListAsync(ListQuery query, CancellationToken cancellationToken);
 
     /// <summary>Removes all revisions before the current one.</summary>
     /// <returns>Whether the key had any.</returns>
     Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken);
 
-    /// <summary>The voters that may still hold what a purge of these keys has removed.</summary>
+    /// <summary>Finds the voters whose replicas may still hold revisions that were purged from these keys.</summary>
     /// <param name="keys">At most <see cref="Limits.PageKeys"/>.</param>
     Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
         Task.FromResult<IReadOnlyList<NodeId>>([]);
@@ -29,7 +31,9 @@ public interface IHistoryStore
 
     Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken);
 
-    /// <summary>Changes the policies, and waits until they cover every change that begins afterward.</summary>
+    /// <summary>
+    /// Changes the history policies, and waits until the new ones are sure to apply to every later write.
+    /// </summary>
     /// <param name="edit">May be called again with newer policies. Returns null if there would be too many.</param>
     /// <returns>Committed, also if nothing had to be changed; TooLong, NotApplied or Unknown.</returns>
     Task<WriteResult> EditPoliciesAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken);

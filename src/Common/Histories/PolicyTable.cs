@@ -2,7 +2,7 @@ using System.Text;
 
 namespace OrleansKv;
 
-/// <summary>All history policies of a cluster, as one system key and a backup hold them.</summary>
+/// <summary>All history policies of a cluster. The table is stored in one system key, and in backups.</summary>
 public sealed class PolicyTable
 {
     /// <summary>
@@ -34,7 +34,7 @@ public sealed class PolicyTable
     /// </summary>
     public IReadOnlyList<HistoryPolicy> Policies { get; }
 
-    /// <summary>The revision of the system key from which it was read; 0: it has none.</summary>
+    /// <summary>The revision of the system key from which this table was read; 0 if there is none.</summary>
     public long Version { get; }
 
     public static PolicyTable Of(IEnumerable<HistoryPolicy> policies) => new(policies, 0);

@@ -3,10 +3,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OrleansKv;
 
-/// <summary>A certificate, the CAs above it, and whether they lead to a CA that is trusted.</summary>
+/// <summary>A certificate with its chain of issuing CAs, and whether that chain leads to a trusted CA.</summary>
 internal sealed class CertificateChain
 {
-    /// <summary>How .NET says that a chain does not end in a trusted, self-signed root.</summary>
+    /// <summary>
+    /// The status flags by which .NET reports that a chain does not end in a trusted, self-signed root.
+    /// </summary>
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
     private readonly X509Certificate2[] _links;
@@ -26,7 +28,7 @@ internal sealed class CertificateChain
         Problem = problem;
     }
 
-    /// <summary>Why the certificate is not trusted, as a clause about it; null if it is trusted.</summary>
+    /// <summary>Why the certificate is not trusted, as a phrase for an error message; null if it is trusted.</summary>
     public string? Problem { get; }
 
     public bool IsExpired { get; }
@@ -118,10 +120,10 @@ internal sealed class CertificateChain
     }
 }
 
-/// <summary>When a certificate stops being accepted: at the earliest end in its chain.</summary>
+/// <summary>The time at which a certificate stops being accepted: the earliest expiry in its chain.</summary>
 /// <param name="Authority">The subject of the CA that ends then; null if only the certificate itself does.</param>
 internal sealed record CertificateExpiry(DateTimeOffset Time, string? Authority)
 {
-    /// <summary>How long before the end the logs and 'kv doctor' begin to warn.</summary>
+    /// <summary>How long before a certificate expires the logs and 'kv doctor' begin to warn.</summary>
     public static readonly TimeSpan Notice = TimeSpan.FromDays(30);
 }

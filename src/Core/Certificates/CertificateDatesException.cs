@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>The cause of a refused certificate if the time is outside the period in which its chain is valid.</summary>
+/// <summary>Reports that a certificate was refused because its chain has expired or is not valid yet.</summary>
 internal sealed class CertificateDatesException(DateTimeOffset validFrom, DateTimeOffset validUntil)
     : IOException($"The certificate is valid from {validFrom:u} until {validUntil:u}.")
 {

@@ -20,7 +20,7 @@ internal sealed class CertificateFile(string path, byte[] content)
 
     public ReadOnlySpan<byte> Content => content;
 
-    /// <summary>Whether a certificate in it begins, but is cut off or garbled. The PEM reader skips those.</summary>
+    /// <summary>Whether the file has a certificate that is truncated or garbled. The PEM reader skips those.</summary>
     public bool HasDamagedPart => Text.AsSpan().Count(Begin + "CERTIFICATE-") > Certificates().Count;
 
     private bool IsDer => content is [DerSequence, ..] && !Has(Begin);

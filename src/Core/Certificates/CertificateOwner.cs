@@ -24,7 +24,7 @@ internal sealed record CertificateOwner(string Cluster, string Name, bool IsClie
         text is { Length: > 0 and <= LongestLabel } && char.IsAsciiLetterOrDigit(text[0])
         && char.IsAsciiLetterOrDigit(text[^1]) && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
 
-    /// <summary>Whether the name is that of a member of some cluster, not of a host.</summary>
+    /// <summary>Whether a DNS name identifies a node or client of some OrleansKv cluster, rather than a host.</summary>
     public static bool IsOne(string dnsName) => dnsName.EndsWith(Root, StringComparison.OrdinalIgnoreCase);
 
     /// <returns>Null if the certificate names no member of this cluster, or several.</returns>

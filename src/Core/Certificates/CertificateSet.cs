@@ -35,12 +35,14 @@ internal sealed class CertificateSet
     /// <summary>The certificate of this process, with its private key.</summary>
     public X509Certificate2 Own => Context.TargetCertificate;
 
-    /// <summary>What this process presents, as a server and as a client: with its intermediate CAs.</summary>
+    /// <summary>
+    /// The certificate and intermediate CAs that this process presents in TLS handshakes, as a server and as a client.
+    /// </summary>
     public SslStreamCertificateContext Context { get; }
 
     public CertificateExpiry Expiry { get; }
 
-    /// <summary>Whether these files are still as they were when this set was made from them.</summary>
+    /// <summary>Whether the given files have the same content as those from which this set was loaded.</summary>
     public bool IsMadeOf(CertificateFile[] files) =>
         files.Zip(_files).All(pair => pair.First.Content.SequenceEqual(pair.Second.Content));
 

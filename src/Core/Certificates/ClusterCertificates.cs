@@ -90,7 +90,9 @@ public sealed class ClusterCertificates
         return owner;
     }
 
-    /// <summary>Trusts only these authorities. Nothing that a certificate names is downloaded.</summary>
+    /// <summary>
+    /// Creates a chain policy that trusts only the given CAs, and downloads nothing that a certificate refers to.
+    /// </summary>
     internal static X509ChainPolicy Trust(X509Certificate2Collection authorities)
     {
         var policy = new X509ChainPolicy

@@ -5,7 +5,8 @@ using System.Text;
 namespace OrleansKv;
 
 /// <summary>
-/// How a client's retry is recognized. All attempts have the same id, whether they arrive over HTTP or Orleans.
+/// Derives the operation id and fingerprint by which a client's retry is recognized. All attempts have the same id,
+/// whether they arrive over HTTP or Orleans.
 /// </summary>
 public static class IdempotencyKeys
 {
@@ -17,7 +18,7 @@ public static class IdempotencyKeys
         text.Length is >= 1 and <= MaxLength && !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
     /// <summary>
-    /// The id of the change with this idempotency key; it is the same at every node and at any time.
+    /// Derives an operation id from a key and an idempotency key. The id is the same at every node and at any time.
     /// </summary>
     public static OperationId ToOperationId(Key key, string idempotencyKey)
     {

@@ -8,7 +8,7 @@ public readonly record struct OperationId(ulong High, ulong Low)
 {
     private const ulong FromClient = 1UL << 63;
 
-    /// <summary>Whether a client chose it, and so may send it again.</summary>
+    /// <summary>Whether the id comes from a client, which may use it again in a retry.</summary>
     internal bool IsFromClient => (High & FromClient) != 0;
 
     /// <summary>

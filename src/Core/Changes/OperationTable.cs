@@ -81,7 +81,9 @@ internal static class OperationTable
     }
 }
 
-/// <summary>A row of the <see cref="OperationTable"/>.</summary>
+/// <summary>
+/// The description of one single-key operation in the <see cref="OperationTable"/>: its name, arguments and result.
+/// </summary>
 /// <param name="Name">The operation's name in the HTTP parameter "op" and in the metrics of a node.</param>
 internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, Returns Returns)
 {
@@ -94,7 +96,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// <summary>The help text of the kv command, if that command is generated from this row.</summary>
     public string? Help { get; init; }
 
-    /// <summary>The name of the JSON member that holds the number it returns.</summary>
+    /// <summary>The name of the JSON member that holds the operation's numeric result.</summary>
     public string NumberName { get; init; } = "value";
 
     /// <summary>Whether the key must exist. If so, an absent key is "no such key" even without a condition.</summary>
@@ -124,7 +126,9 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// </summary>
     public bool Allows(Condition condition) => !NeedsKey || condition.Kind != ConditionKind.Absent;
 
-    /// <summary>A change of this operation, without an id yet. Arguments that it does not take are left out.</summary>
+    /// <summary>
+    /// Creates a change for this operation, without an id yet. Arguments that the operation does not take are ignored.
+    /// </summary>
     /// <param name="ttl">Milliseconds; 0 never expires.</param>
     /// <param name="expiresAt">Unix milliseconds, instead of a time to live.</param>
     public Change NewChange(
@@ -140,7 +144,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
         };
 }
 
-/// <summary>The arguments of an operation, besides its key and condition.</summary>
+/// <summary>Flags for the arguments that an operation accepts, besides its key and condition.</summary>
 [Flags]
 internal enum Takes
 {
@@ -151,7 +155,7 @@ internal enum Takes
     ExpiresAt = 8,
 }
 
-/// <summary>What a committed operation answers.</summary>
+/// <summary>The kind of result that an operation returns when it commits.</summary>
 internal enum Returns
 {
     /// <summary>No result. The HTTP response has no body.</summary>

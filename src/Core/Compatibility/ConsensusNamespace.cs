@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Programs of the first release import this namespace for <see cref="Condition"/> and <see cref="Change"/>, and a
-/// namespace exists only while it has a type.
+/// A placeholder type that keeps this namespace in existence, because programs written for the first release import it
+/// for <see cref="Condition"/> and <see cref="Change"/>.
 /// </summary>
 internal static class ConsensusNamespace;

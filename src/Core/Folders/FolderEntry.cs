@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace OrleansKv;
 
-/// <summary>A key, or a folder: the keys that share a prefix up to a separator.</summary>
+/// <summary>
+/// An item of a folder listing: a key, or a folder, which stands for the keys that share a prefix up to a separator.
+/// </summary>
 /// <param name="Name">The whole key, or the whole prefix with its separator.</param>
 /// <param name="IsFolder">False for a key, which may end with a separator too.</param>
 /// <param name="Keys">1 for a key; for a folder, the keys at any depth. Null unless sizes were requested.</param>
@@ -12,7 +14,7 @@ namespace OrleansKv;
 /// </param>
 public sealed record FolderEntry(string Name, bool IsFolder, long? Keys = null, long? Bytes = null)
 {
-    /// <summary>The part of the bytes that histories take, including those of deleted keys.</summary>
+    /// <summary>How many of this entry's bytes are taken by key histories, including those of deleted keys.</summary>
     public long HistoryBytes { get; init; }
 
     /// <summary>

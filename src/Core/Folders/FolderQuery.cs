@@ -13,10 +13,14 @@ public sealed partial record FolderQuery(string Prefix = "")
     /// </summary>
     public char? Separator { get; init; }
 
-    /// <summary>Finds the keys, at any depth, whose names have this text in any case. No folders are listed.</summary>
+    /// <summary>
+    /// A text to search for in key names, at any depth and ignoring case. If it is set, no folders are listed.
+    /// </summary>
     public string? Contains { get; init; }
 
-    /// <summary>Whether entries have their number of keys and bytes. Every value below the prefix is read.</summary>
+    /// <summary>
+    /// Whether to report each entry's number of keys and bytes. That requires reading every value below the prefix.
+    /// </summary>
     public bool Sizes { get; init; }
 
     /// <summary>Why the query is invalid; null if it is valid. The prefix is not checked here.</summary>

@@ -13,7 +13,7 @@ internal abstract class FolderWalk
     /// </summary>
     private const int FewestKeys = 4;
 
-    /// <summary>Whether a step may read another page.</summary>
+    /// <summary>Whether the current step of the listing has time left to read another page.</summary>
     protected virtual bool HasTime => true;
 
     /// <summary>

@@ -2,10 +2,10 @@ using System.Text.Json;
 
 namespace OrleansKv;
 
-/// <summary>Histories and their policies as members of JSON objects, for the nodes and their clients.</summary>
+/// <summary>Writes and reads key histories and history policies as JSON, for the nodes and their clients.</summary>
 internal static class HistoryJson
 {
-    /// <summary>What a client says about a node that lacks histories.</summary>
+    /// <summary>A client's error message for a node that is too old to support histories.</summary>
     public const string Unsupported = "The node runs a release before 0.6, which keeps no histories: upgrade it.";
 
     /// <summary>

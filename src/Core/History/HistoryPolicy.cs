@@ -1,6 +1,9 @@
 namespace OrleansKv;
 
-/// <summary>Says how much of their past the keys with a prefix keep. The longest matching prefix counts.</summary>
+/// <summary>
+/// A rule for how many earlier revisions the keys with a prefix keep, and for how long. The policy with the longest
+/// matching prefix applies.
+/// </summary>
 /// <param name="Prefix">Empty: all keys.</param>
 /// <param name="Count">
 /// How many revisions are kept besides the current one: 1 to <see cref="Limits.HistoryRevisions"/>.
@@ -11,10 +14,15 @@ namespace OrleansKv;
 /// </param>
 public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = null)
 {
-    /// <summary>In a list of policies: the application whose keys it covers; null: the ordinary keys.</summary>
+    /// <summary>
+    /// The application whose keys the policy covers; null for the ordinary keys. Set when policies are listed.
+    /// </summary>
     public string? Application { get; init; }
 
-    /// <summary>In a list of policies: when the prefix first got one, or the last clear if that was later.</summary>
+    /// <summary>
+    /// When the prefix first got a policy, or the time of the last clear if that was later. Set when policies are
+    /// listed.
+    /// </summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Why the count or the age is invalid; null if both are valid.</summary>
@@ -23,7 +31,9 @@ public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = nul
         : Age < TimeSpan.FromSeconds(1) || Age > Limits.TimeToLive ? "The age of a history is 1 second to 100 years."
         : null;
 
-    /// <summary>Whether it keeps some revision that the other does not, of a present or of a deleted key.</summary>
+    /// <summary>
+    /// Whether this policy keeps any revision that the other policy would drop, for an existing or a deleted key.
+    /// </summary>
     /// <param name="other">Null: no policy.</param>
     internal bool KeepsMoreThan(HistoryPolicy? other) => other is null || Count > other.Count
         || (Age ?? TimeSpan.MaxValue) > (other.Age ?? TimeSpan.MaxValue)

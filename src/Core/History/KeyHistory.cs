@@ -19,7 +19,7 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>Whether some stored revisions were left out because the policy no longer keeps them.</summary>
     internal bool HasHiddenPast { get; init; }
 
-    /// <summary>The history as a backup holds it; empty if the key has none.</summary>
+    /// <summary>The history in the binary encoding of backups; empty if the key has none.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; init; }
 
     /// <summary>Looks for one revision.</summary>
@@ -27,7 +27,7 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     public KeyRevision? Find(long revision) => Revisions.FirstOrDefault(kept => kept.Revision == revision);
 }
 
-/// <summary>A key as one change left it.</summary>
+/// <summary>One revision in a key's history: the state of the key after one change.</summary>
 /// <param name="Revision">The revision that the change gave the key.</param>
 /// <param name="Kind">What the change did.</param>
 /// <param name="Time">

@@ -69,14 +69,16 @@ internal static class Applications
 
     public static bool Fits(Key key) => Encoding.UTF8.GetByteCount(key.Text) <= KeyBytes;
 
-    /// <summary>The stored key of an application's key.</summary>
+    /// <summary>
+    /// Adds an application's prefix to one of its keys, which gives the name under which that key is stored.
+    /// </summary>
     /// <exception cref="ArgumentException">The key is longer than <see cref="KeyBytes"/>.</exception>
     public static Key Stored(string name, Key key) =>
         Fits(key) && Key.TryCreateAny(PrefixOf(name) + key.Text, out var stored, out _)
             ? stored
             : throw new ArgumentException($"A key of an application has at most {KeyBytes} bytes.", nameof(key));
 
-    /// <summary>The key as its application knows it; any other key is returned as it is.</summary>
+    /// <summary>Removes the application's prefix from a stored key. Any other key is returned unchanged.</summary>
     public static Key Plain(Key stored) =>
         TrySplit(stored.Text, out _, out var rest) && Key.TryCreateAny(rest, out var key, out _) ? key : stored;
 

@@ -27,10 +27,13 @@ public readonly record struct Key
     /// </summary>
     internal bool IsLegacy => Text.StartsWith(SystemPrefix, StringComparison.Ordinal) && !IsSystem;
 
-    /// <summary>Whether it is a system key that belongs to an application (rule R61).</summary>
+    /// <summary>Whether this is a system key that belongs to an application (rule R61).</summary>
     internal bool IsOfApplication => Applications.Contain(Text);
 
-    /// <summary>Whether it is one of the few system keys on which the cluster depends (rule R111).</summary>
+    /// <summary>
+    /// Whether this is one of the few system keys on which the cluster itself depends, as opposed to an application's
+    /// key (rule R111).
+    /// </summary>
     internal bool IsVital => IsSystem && !IsOfApplication;
 
     /// <summary>Checks the text and creates a key from it.</summary>

@@ -15,7 +15,7 @@ public static class SequenceKeys
 
     private const int Digits = 20;
 
-    /// <summary>The key of the entry at a position.</summary>
+    /// <summary>Builds the key of a sequence's entry from the sequence's prefix and the entry's position.</summary>
     public static string KeyAt(string prefix, long position)
     {
         ArgumentNullException.ThrowIfNull(prefix);
@@ -23,7 +23,7 @@ public static class SequenceKeys
         return string.Create(CultureInfo.InvariantCulture, $"{prefix}{position:D20}");
     }
 
-    /// <summary>Extracts the position from the key of an entry.</summary>
+    /// <summary>Extracts the position from the key of a sequence's entry.</summary>
     /// <returns>Null if the key is not that of an entry of this sequence.</returns>
     public static long? PositionOf(string prefix, string key)
     {

@@ -15,7 +15,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     /// <inheritdoc cref="KeyRange.Descending"/>
     public bool Descending { get; init; }
 
-    /// <summary>What the page consists of.</summary>
+    /// <summary>Whether the query asks for keys, for their count, or for the next key of a queue.</summary>
     public ListMode Mode { get; init; }
 
     /// <summary>Whether the query is a simple ascending listing by prefix, which older nodes can answer too.</summary>
@@ -54,7 +54,9 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     };
 }
 
-/// <summary>What a page consists of. The numbers are sent between processes.</summary>
+/// <summary>
+/// What a listing returns: keys, their count, or the next key of a queue. The numbers are sent between processes.
+/// </summary>
 public enum ListMode
 {
     /// <summary>The keys with their entries, each read linearizably.</summary>

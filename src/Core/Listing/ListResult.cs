@@ -16,5 +16,5 @@ public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, s
     }
 }
 
-/// <summary>A key of a page with its entry.</summary>
+/// <summary>A key in a listing, with its value, revision and expiry.</summary>
 public sealed record ListedKey(Key Key, ReadResult.Found Entry);

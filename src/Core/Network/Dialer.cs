@@ -22,7 +22,7 @@ internal sealed class Dialer(TimeSpan maxConnect)
     /// <summary>The longest wait for the addresses of a name.</summary>
     public TimeSpan MaxLookup { get; init; } = HostNames.MaxLookup;
 
-    /// <summary>The ConnectCallback of a SocketsHttpHandler.</summary>
+    /// <summary>Opens a TCP connection, as the ConnectCallback of a SocketsHttpHandler.</summary>
     public async ValueTask<Stream> OpenAsync(SocketsHttpConnectionContext target, CancellationToken cancellation)
     {
         var to = target.DnsEndPoint;

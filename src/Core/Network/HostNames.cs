@@ -4,16 +4,19 @@ using System.Net.Sockets;
 namespace OrleansKv;
 
 /// <summary>
-/// Resolves host names although DNS is slow. A lookup outlives the callers that give up on it, so their retries get its
-/// answer. While DNS is slow or down, the last answer stands in for the next one.
+/// A host name resolver that tolerates slow DNS. A lookup outlives the callers that give up on it, so their retries get
+/// its answer. While DNS is slow or down, the previous answer is used.
 /// </summary>
 /// <param name="lookUp">Asks DNS once.</param>
 internal sealed class HostNames(Func<string, Task<IPAddress[]>> lookUp, TimeProvider time)
 {
-    /// <summary>The number of names beyond which all are forgotten. A cluster has far fewer.</summary>
+    /// <summary>The number of cached host names beyond which the cache is emptied. A cluster has far fewer.</summary>
     private const int MaxNames = 1024;
 
-    /// <summary>Long enough for the third name server: glibc waits up to five seconds for each silent one.</summary>
+    /// <summary>
+    /// The longest wait for a DNS lookup. It allows for reaching the third name server: glibc waits up to five seconds
+    /// for each silent one.
+    /// </summary>
     public static readonly TimeSpan MaxLookup = TimeSpan.FromSeconds(12);
 
     /// <summary>How long a lookup may take before the last answer is used. The host may have moved since.</summary>
@@ -22,7 +25,7 @@ internal sealed class HostNames(Func<string, Task<IPAddress[]>> lookUp, TimeProv
     /// <summary>How long the answer of a slow lookup is used without any wait for the next one.</summary>
     private static readonly TimeSpan SlowAnswerLife = TimeSpan.FromSeconds(30);
 
-    /// <summary>The names that were asked for. Also the lock for their state.</summary>
+    /// <summary>The lookup state of each host name that was requested. Also the lock for that state.</summary>
     private readonly Dictionary<string, Name> _names = new(StringComparer.OrdinalIgnoreCase);
 
 #pragma warning disable RS0030 // real name servers
@@ -68,7 +71,10 @@ internal sealed class HostNames(Func<string, Task<IPAddress[]>> lookUp, TimeProv
         lock (_names) return name.Error == SocketError.Success ? name.Addresses! : throw FailureOf(host, name.Error);
     }
 
-    /// <summary>Resolves a name with the longest wait, for example before a request whose own limit is short.</summary>
+    /// <summary>
+    /// Resolves a host name, waiting up to <see cref="MaxLookup"/>. Useful before a request whose own timeout is too
+    /// short for slow DNS.
+    /// </summary>
     /// <returns>No addresses if the name cannot be resolved.</returns>
     public async Task<IPAddress[]> TryResolveAsync(string host, CancellationToken cancellation = default)
     {
@@ -82,7 +88,10 @@ internal sealed class HostNames(Func<string, Task<IPAddress[]>> lookUp, TimeProv
         }
     }
 
-    /// <summary>On Unix, .NET's asynchronous lookup blocks a thread of the pool. A few of them stall a node.</summary>
+    /// <summary>
+    /// Runs a DNS lookup on a dedicated thread. On Unix, .NET's asynchronous lookup blocks a pool thread, and a few
+    /// such lookups would stall a node.
+    /// </summary>
     private static Task<IPAddress[]> LookUpOnOwnThreadAsync(string host) => Task.Factory.StartNew(
         () => Dns.GetHostAddresses(host), CancellationToken.None,
         TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
@@ -142,7 +151,9 @@ internal sealed class HostNames(Func<string, Task<IPAddress[]>> lookUp, TimeProv
 
         public IPAddress[]? Addresses { get; set; }
 
-        /// <summary>When the addresses arrived; null if they arrived quickly.</summary>
+        /// <summary>
+        /// The timestamp at which a slow lookup returned these addresses; null if the lookup was fast.
+        /// </summary>
         public long? SlowAnswerAt { get; set; }
     }
 }

@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// </summary>
 public readonly record struct NodeId(byte Number) : IComparable<NodeId>
 {
-    /// <summary>The number of Z; A is 1.</summary>
+    /// <summary>The highest node number, that of Z; A is 1.</summary>
     public const byte Last = 26;
 
     /// <summary>Parses a name such as "A" or "b".</summary>

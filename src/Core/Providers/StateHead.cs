@@ -15,11 +15,14 @@ namespace OrleansKv;
 internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int Chunks, ReadOnlyMemory<byte> Inline)
 {
     /// <summary>
-    /// The media type of a head. No serializer uses it, so a head is never mistaken for a plain state.
+    /// The media type of an encoded <see cref="StateHead"/>. No serializer uses it, so such a value is never mistaken
+    /// for a plain state.
     /// </summary>
     public const string MediaType = "application/vnd.orleanskv.state";
 
-    /// <summary>The largest state that a head may declare, in bytes. Bounds what a reader allocates.</summary>
+    /// <summary>
+    /// The largest state size that a <see cref="StateHead"/> may declare, in bytes. Bounds what a reader allocates.
+    /// </summary>
     public const int LongestState = 256 * 1024 * 1024;
 
     /// <summary>The size of a chunk: half the value limit, so that other writes do not wait long behind one.</summary>
@@ -36,13 +39,14 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
     public static readonly TimeSpan PlaceholderLife = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// An empty head that reserves the key during the first write of a state. Readers treat it as no state.
+    /// An empty <see cref="StateHead"/> that reserves the key during the first write of a state. Readers treat it as no
+    /// state.
     /// </summary>
     public static Value Placeholder { get; } = new StateHead(0, 0, Guid.Empty, 0, default).ToValue();
 
     /// <summary>
-    /// The signature of a head. Neither JSON nor Orleans' binary format begins like this, so an older provider fails
-    /// instead of misreading it.
+    /// The first bytes of an encoded <see cref="StateHead"/>. Neither JSON nor Orleans' binary format begins like this,
+    /// so an older provider fails instead of misreading the value.
     /// </summary>
     private static ReadOnlySpan<byte> Magic => [0xFF, 0xFF, 0x4F, 0x4B, 0x56, 0x53, 0x54, 0x31];
 
@@ -54,7 +58,7 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
 
     public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
 
-    /// <summary>Decodes a head.</summary>
+    /// <summary>Decodes a <see cref="StateHead"/> from the value under a grain state's key.</summary>
     /// <param name="value">A value whose type is <see cref="MediaType"/>.</param>
     /// <returns>Null if its format is unknown.</returns>
     public static StateHead? Of(Value value)

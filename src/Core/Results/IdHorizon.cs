@@ -7,6 +7,8 @@ namespace OrleansKv;
 /// <param name="Time">An upper bound on the recorded times of the forgotten changes.</param>
 internal readonly record struct IdHorizon(long Revision, UnixTime Time)
 {
-    /// <summary>Whether every change that was recorded with this time or a later one is known.</summary>
+    /// <summary>
+    /// Whether the key still remembers the id of every change that was recorded at or after this time.
+    /// </summary>
     public bool Covers(UnixTime mark) => Time.Milliseconds < mark.Milliseconds;
 }

@@ -27,7 +27,7 @@ public sealed class ConditionFailedException : KeyValueException
         Data[nameof(Revision)] = revision;
     }
 
-    /// <summary>The key of the change.</summary>
+    /// <summary>The key whose condition failed.</summary>
     public string Key => Data[nameof(Key)] as string ?? "";
 
     /// <summary>The current revision of the key; null when it has no value.</summary>
@@ -55,7 +55,10 @@ public sealed class InsufficientStorageException(string reason)
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException($"The change may have taken effect, or may still: {reason}")
 {
-    /// <summary>A retry would not be recognized and could apply the change twice: read the key instead.</summary>
+    /// <summary>
+    /// Whether the store may have forgotten the change's id, so that a retry could apply the change twice. If so, read
+    /// the key instead of retrying.
+    /// </summary>
     public bool IsForgotten
     {
         get => Data[nameof(IsForgotten)] is true;

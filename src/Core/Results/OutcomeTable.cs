@@ -3,15 +3,17 @@ using static OrleansKv.WriteResult;
 namespace OrleansKv;
 
 /// <summary>
-/// Every way in which a change can end without being committed, as peers, grains, HTTP, exceptions and metrics
-/// express it. The numbers and problem types are released: never change them.
+/// Maps each way in which a change can fail to its representation in peer messages, grain messages, HTTP, exceptions
+/// and metrics. The numbers and problem types are released: never change them.
 /// </summary>
 internal static class OutcomeTable
 {
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
 
-    /// <summary>The answer for a change that may be among those whose results the entry has dropped.</summary>
+    /// <summary>
+    /// The unknown outcome that a retry gets if the key no longer remembers whether an earlier attempt was applied.
+    /// </summary>
     public static readonly Unknown Forgotten =
         new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
 
@@ -156,7 +158,10 @@ internal static class OutcomeTable
         new(failure.Outcome.Status, failure.Outcome.Type, $"{key}: {failure.Reason}");
 }
 
-/// <summary>A row of the <see cref="OutcomeTable"/>.</summary>
+/// <summary>
+/// One way in which a change can fail, with its representation in each protocol: a row of the
+/// <see cref="OutcomeTable"/>.
+/// </summary>
 /// <param name="Wire">Its number between peers.</param>
 /// <param name="Grain">Its number in the messages of grains: a WriteKind.</param>
 /// <param name="Type">Its problem type over HTTP, without the common prefix.</param>
@@ -171,10 +176,12 @@ internal sealed record OutcomeInfo(
         Result(new(this, revision == 0 ? null : revision, reason ?? ""));
 }
 
-/// <summary>A result that is not committed, in the same form for every outcome.</summary>
+/// <summary>
+/// The result of a change that is not known to have committed: the kind of outcome, with its revision or reason.
+/// </summary>
 internal readonly record struct Failure(OutcomeInfo Outcome, long? Revision, string Reason = "");
 
-/// <summary>What is sent with an outcome.</summary>
+/// <summary>The detail that accompanies a failed change's outcome: nothing, a revision or a reason.</summary>
 internal enum Carries
 {
     Nothing,

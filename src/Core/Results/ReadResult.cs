@@ -1,6 +1,6 @@
 namespace OrleansKv;
 
-/// <summary>How a read ended.</summary>
+/// <summary>The result of reading a key: found, absent or unavailable.</summary>
 public abstract record ReadResult
 {
     private ReadResult()
@@ -28,7 +28,10 @@ public abstract record ReadResult
         /// <inheritdoc/>
         public override int GetHashCode() => HashCode.Combine(Value, Revision, ExpiresAt, Confirmed);
 
-        /// <summary>Adds the <see cref="StoreTime"/>.</summary>
+        /// <summary>
+        /// Returns this result with <see cref="StoreTime"/> set to now, if the key has an expiry and the cluster's time
+        /// is known.
+        /// </summary>
         /// <param name="store">
         /// The cluster's clock. Shows 1970 until the node has measured the clocks of a majority.
         /// </param>

@@ -73,8 +73,8 @@ public abstract record WriteResult
     public sealed record Unknown(string Reason) : WriteResult
     {
         /// <summary>
-        /// The key no longer has the id of the change, so a retry would not be recognized and could apply it twice.
-        /// Read the key to find out; do not retry the change.
+        /// Whether the key may have forgotten the change's id, so that a retry could apply the change twice. If so,
+        /// read the key to find out the outcome; do not retry.
         /// </summary>
         public bool IsForgotten { get; init; }
 

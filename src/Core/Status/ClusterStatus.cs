@@ -47,7 +47,8 @@ public sealed record ClusterStatus(
     public DateTimeOffset? CertificateExpires { get; init; }
 
     /// <summary>
-    /// The subject of the CA that ends at <see cref="CertificateExpires"/>; null if the node's certificate ends first.
+    /// The subject of the CA whose certificate expires at <see cref="CertificateExpires"/>; null if the node's own
+    /// certificate expires first.
     /// </summary>
     public string? ExpiringAuthority { get; init; }
 
@@ -57,12 +58,12 @@ public sealed record ClusterStatus(
     /// </summary>
     public int? FeatureLevel { get; init; }
 
-    /// <summary>The disk of the node that answers; null if it is not known.</summary>
+    /// <summary>The free space and commit latency of the answering node's disk; null if they are not known.</summary>
     public DiskStatus? Disk { get; init; }
 
     /// <summary>
-    /// The keys of all applications on the node that answers, such as grain states, which <see cref="NodeStatus.Keys"/>
-    /// leaves out. Null if it is not known.
+    /// The number of application keys, such as grain states, on the answering node. <see cref="NodeStatus.Keys"/>
+    /// leaves them out. Null if the number is not known.
     /// </summary>
     public long? ApplicationKeys { get; init; }
 
@@ -101,11 +102,11 @@ public sealed record ClusterStatus(
     /// </summary>
     public TimeStep? TimeStep { get; init; }
 
-    /// <summary>The node that answers was removed from the cluster, and serves no keys.</summary>
+    /// <summary>Whether the answering node was removed from the cluster, and so serves no keys.</summary>
     public bool Removed { get; init; }
 
     /// <summary>
-    /// Why the node that answers does not use its cluster file as it is now; null if nothing is wrong with the file.
+    /// Why the answering node has rejected its current cluster file; null if nothing is wrong with the file.
     /// </summary>
     public string? FileProblem { get; init; }
 
@@ -119,7 +120,9 @@ public sealed record ClusterStatus(
     public IReadOnlyList<BusyKey>? BusyKeys { get; init; }
 }
 
-/// <summary>Whether the cluster is being backed up.</summary>
+/// <summary>
+/// The status of the cluster's backups: when the last one was made, whether one is overdue, and the schedule.
+/// </summary>
 /// <param name="Last">When the last backup of the whole store was completed, by a node or by hand; null: never.</param>
 /// <param name="Overdue">
 /// The node's backup folder has missed a whole interval; without one, the last backup is over eight days old.
@@ -127,7 +130,7 @@ public sealed record ClusterStatus(
 /// <param name="Schedule">Null if the node that answers has no backup folder.</param>
 public sealed record BackupStatus(DateTimeOffset? Last, bool Overdue, BackupScheduleStatus? Schedule);
 
-/// <summary>The automatic backups in the folder of one node.</summary>
+/// <summary>The status of one node's automatic backups.</summary>
 /// <param name="Newest">When the newest of them began; null if the node has seen none.</param>
 /// <param name="Problem">Why the last attempt failed; null if it did not.</param>
 public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? Newest, string? Problem);
@@ -137,11 +140,14 @@ public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? N
 /// <param name="AgoSeconds">How long ago the node saw it.</param>
 public sealed record TimeStep(double Seconds, double AgoSeconds);
 
-/// <summary>A key with its rates, which are estimated from a sample.</summary>
+/// <summary>A frequently used key with its reads and writes per second, which are estimated from a sample.</summary>
 /// <param name="Application">Null for an ordinary key.</param>
 public sealed record BusyKey(string Key, string? Application, double ReadsPerSecond, double WritesPerSecond);
 
-/// <summary>A change of the voters. Until it ends, every operation needs a majority of both sets.</summary>
+/// <summary>
+/// The status of a change of the voting nodes. Until the change ends, every operation needs a majority of both the old
+/// and the new voters.
+/// </summary>
 /// <param name="To">The names of the voters after it, in order.</param>
 /// <param name="Joining">The future voters whose disks are new: nodes that are added, and replaced disks.</param>
 /// <param name="Step">"filling": the new disks copy the keys; "handover": every key is checked on both sets.</param>
@@ -149,7 +155,7 @@ public sealed record BusyKey(string Key, string? Application, double ReadsPerSec
 public sealed record ChangeStatus(
     IReadOnlyList<string> To, IReadOnlyList<string> Joining, string Step, double? Progress);
 
-/// <summary>How full a disk is, and how fast.</summary>
+/// <summary>The free space and size of a node's disk, and how slow its recent commits were.</summary>
 /// <param name="FreeBytes">Free space on the disk of the store.</param>
 /// <param name="TotalBytes">Size of that disk.</param>
 /// <param name="SlowCommits">Commits of the last minute that took longer than 100 ms.</param>
@@ -158,7 +164,9 @@ public sealed record ChangeStatus(
 public sealed record DiskStatus(
     long FreeBytes, long TotalBytes, int SlowCommits, double LongestCommitSeconds, double? HangsForSeconds);
 
-/// <summary>How far a new disk is filled from the other nodes, before it gets its vote.</summary>
+/// <summary>
+/// The progress of copying data from the other nodes to a new disk, which must finish before that disk may vote.
+/// </summary>
 /// <param name="Records">The records that the disk has already, including those of deleted keys.</param>
 /// <param name="Bytes">The size of the values that were copied since the start of the process.</param>
 /// <param name="RecordsLeft">About as many are missing; null when unknown.</param>
@@ -166,7 +174,7 @@ public sealed record DiskStatus(
 public sealed record FillStatus(long Records, long Bytes, long? RecordsLeft, double? SecondsLeft);
 
 /// <summary>
-/// The verification of a node's disk in the background: everything on it is read about once a day.
+/// The status of a node's background disk verification, which reads all stored data about once a day.
 /// </summary>
 /// <param name="Progress">How much of the pass in progress is done, 0 to 1; null between two passes.</param>
 /// <param name="LastEnd">When the last pass ended; null if none has ended since the start of the process.</param>
@@ -176,7 +184,7 @@ public sealed record FillStatus(long Records, long Bytes, long? RecordsLeft, dou
 public sealed record ScrubStatus(
     double? Progress, DateTimeOffset? LastEnd, double? LastSeconds, long? LastKeys, string? LastProblem);
 
-/// <summary>A comparison of all replicas, in progress or ended.</summary>
+/// <summary>The progress or the result of a comparison of all replicas.</summary>
 /// <param name="Ended">Null while it is in progress.</param>
 /// <param name="Progress">How much of it is done, 0 to 1.</param>
 /// <param name="Keys">The keys that were compared.</param>
@@ -192,7 +200,7 @@ public sealed record VerificationStatus(
 /// <param name="Nodes">The nodes whose entry was wrong; empty if no majority held the same entry.</param>
 public sealed record KeyDifference(string Key, IReadOnlyList<string> Nodes);
 
-/// <summary>The process of a node.</summary>
+/// <summary>Statistics of a node's process, such as its uptime, memory and request count.</summary>
 /// <param name="MemoryBytes">Its working set.</param>
 /// <param name="Requests">
 /// HTTP requests for keys since the start of the process; the difference of two readings gives a rate.
@@ -227,7 +235,8 @@ public sealed record NodeStatus(
     bool? DiskFull = null)
 {
     /// <summary>
-    /// By how much its clock is ahead of the median of all clocks, or behind it if negative; null when unknown.
+    /// The seconds by which the node's clock is ahead of the median of all clocks, negative if it is behind; null when
+    /// unknown.
     /// </summary>
     public double? ClockOffsetSeconds { get; init; }
 
@@ -237,7 +246,7 @@ public sealed record NodeStatus(
     /// </summary>
     public string? Slow { get; init; }
 
-    /// <summary>Where Orleans clients reach it, host:port; null if it has no silo.</summary>
+    /// <summary>The host:port at which Orleans clients reach the node; null if the node has no silo.</summary>
     public string? Gateway { get; init; }
 
     /// <summary>

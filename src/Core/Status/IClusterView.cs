@@ -3,11 +3,12 @@ namespace OrleansKv;
 /// <summary>What a node knows about itself and the other nodes.</summary>
 public interface IClusterView
 {
-    /// <summary>The status as of now.</summary>
+    /// <summary>The current status of the cluster, as this node sees it.</summary>
     ClusterStatus Status { get; }
 
     /// <summary>
-    /// Whether the node is ready, as in <see cref="Status"/>: anyone may ask this at any time, so it must cost little.
+    /// Whether the node is ready, as <see cref="Status"/> would report. Must be cheap, because anyone may ask at any
+    /// time.
     /// </summary>
     bool IsReady => Status.Ready;
 }

@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace OrleansKv;
 
-/// <summary>The one form in which a status travels, over HTTP and over Orleans.</summary>
+/// <summary>
+/// The JSON serializer context for the cluster status, which is sent in the same form over HTTP and over Orleans.
+/// </summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ClusterStatus))]
 internal sealed partial class StatusJson : JsonSerializerContext;

@@ -1,6 +1,9 @@
 namespace OrleansKv;
 
-/// <summary>The store as its users see it, through grains or directly on the replicas.</summary>
+/// <summary>
+/// The basic operations of the store (get, change, clear and list), whether they run through grains or directly on the
+/// replicas.
+/// </summary>
 /// <remarks>
 /// No call lasts longer than the operation timeout. Expected outcomes are results; an exception is a bug or a
 /// canceled wait. A canceled change may have taken effect.
@@ -19,6 +22,9 @@ public interface IKeyValueStore
     /// </param>
     ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken);
 
-    /// <summary>One page of keys in byte order, each read linearizably, or what the query's mode asks for.</summary>
+    /// <summary>
+    /// Lists one page of keys in byte order, each read linearizably. The query's mode may ask for a count or the next
+    /// key of a queue instead.
+    /// </summary>
     ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken);
 }

@@ -18,7 +18,8 @@ public sealed record WatchQuery(
     string Prefix, string? Token = null, bool Snapshot = false, int? Heartbeat = null)
 {
     /// <summary>
-    /// Every kept revision of a key is delivered, in order, and <see cref="WatchKind.Gap"/> reports the others.
+    /// Whether to deliver every revision that a key's history has kept, in order. <see cref="WatchKind.Gap"/> reports
+    /// the others.
     /// </summary>
     public bool History { get; init; }
 
@@ -28,8 +29,8 @@ public sealed record WatchQuery(
     public bool SkipRenewals { get; init; }
 
     /// <summary>
-    /// Whether renewals are skipped for a client that is sent no values. Such a client reads the key itself, so it may
-    /// hold a value that the watch never saw.
+    /// Whether the watch skips puts of an unchanged value although its client is sent no values. Such a client reads
+    /// the key itself, so it may hold a value that the watch never saw.
     /// </summary>
     internal bool SkipsWithoutValues { get; init; }
 
@@ -42,7 +43,7 @@ public sealed record WatchQuery(
         : null;
 }
 
-/// <summary>Whether a watch was started.</summary>
+/// <summary>The result of opening a watch: its stream of events, or why it could not be opened.</summary>
 public abstract record WatchOpening
 {
     private WatchOpening()

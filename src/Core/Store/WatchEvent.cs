@@ -18,7 +18,7 @@ public sealed record WatchEvent(
     public DateTimeOffset? Time { get; init; }
 }
 
-/// <summary>What an event of a watch says. The numbers are part of the wire format.</summary>
+/// <summary>The kind of a watch event. The numbers are part of the wire format.</summary>
 public enum WatchKind
 {
     /// <summary>The first event of a watch without a token: every later change will be delivered.</summary>

@@ -38,7 +38,7 @@ internal static class CheckedJson
         }
     }
 
-    /// <summary>Whether it is a Task or a ValueTask, with or without a result or ConfigureAwait.</summary>
+    /// <summary>Whether the type is a Task or a ValueTask, with or without a result or ConfigureAwait.</summary>
     public static bool IsTask(Type type)
     {
         var kind = type.IsGenericType ? type.GetGenericTypeDefinition() : type;

@@ -132,7 +132,9 @@ internal sealed class Discriminators(
     private static JsonNode NodeOf(object discriminator) =>
         discriminator is int number ? (JsonNode)number : (JsonNode)(string)discriminator;
 
-    /// <summary>The objects that are inside this many arrays or dictionaries.</summary>
+    /// <summary>
+    /// Enumerates the JSON objects that are nested in the given number of levels of arrays or dictionaries.
+    /// </summary>
     private static IEnumerable<JsonObject> ItemsOf(JsonNode? json, int depth) => json switch
     {
         JsonObject item when depth == 0 => [item],

@@ -4,7 +4,9 @@ using System.Text;
 
 namespace OrleansKv;
 
-/// <summary>A value that is a 64-bit integer: decimal digits as in JSON, without fraction or exponent.</summary>
+/// <summary>
+/// Converts between stored values and 64-bit integers, which are written as in JSON, without fraction or exponent.
+/// </summary>
 internal static class IntegerValue
 {
     private const int LongestText = 20; // -9223372036854775808

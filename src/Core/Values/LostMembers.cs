@@ -9,8 +9,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace OrleansKv;
 
 /// <summary>
-/// Finds a member of an object that would not come back from its JSON. For most types, the contract proves that there
-/// is none. Objects of other types are read back and compared, because a constructor or a setter may restore them.
+/// Finds a member of an object that would be lost in a round trip through JSON. For most types, the serializer's
+/// contract proves that there is none. Objects of other types are read back and compared, because a constructor or a
+/// setter may restore the members.
 /// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A trimmed member is not checked.")]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed member is not checked.")]
@@ -21,7 +22,7 @@ internal sealed class LostMembers
 
     private readonly JsonTypeInfo _contract;
 
-    /// <summary>The fields that the contract neither sets nor ignores on purpose.</summary>
+    /// <summary>The fields that deserialization does not set, other than those that are deliberately ignored.</summary>
     private readonly FieldInfo[] _unset;
 
     private readonly JsonPropertyInfo[] _onlyWritten;

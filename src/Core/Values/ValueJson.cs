@@ -6,8 +6,8 @@ using System.Text.Unicode;
 namespace OrleansKv;
 
 /// <summary>
-/// A value as members of a JSON object: "value" is JSON as it is, other UTF-8 as a string, anything else as base64 with
-/// "encoding":"base64"; "contentType" says which of the first two it is.
+/// Writes and reads a stored value as members of a JSON object. "value" holds JSON unchanged, other UTF-8 as a string,
+/// and anything else as base64 with "encoding":"base64". "contentType" tells JSON from text.
 /// </summary>
 internal static class ValueJson
 {
@@ -16,12 +16,16 @@ internal static class ValueJson
     /// </summary>
     public const int Depth = 1000;
 
-    /// <summary>Options that allow the deepest value and the levels around it.</summary>
+    /// <summary>
+    /// Parser options that allow the most deeply nested value, plus the levels of the JSON document around it.
+    /// </summary>
     public static readonly JsonDocumentOptions Deep = new() { MaxDepth = Depth + 10 };
 
     private static readonly JsonReaderOptions Reading = new() { MaxDepth = Depth };
 
-    /// <summary>Whether a node stores it as <see cref="Value.Json"/>; case and parameters are ignored.</summary>
+    /// <summary>
+    /// Whether a node stores this content type as <see cref="Value.Json"/>; case and parameters are ignored.
+    /// </summary>
     public static bool IsJson(string contentType) =>
         contentType.AsSpan().Trim().StartsWith(Value.Json, StringComparison.OrdinalIgnoreCase)
         && contentType.AsSpan().Trim()[Value.Json.Length..].TrimStart() is "" or [';', ..];
@@ -47,7 +51,9 @@ internal static class ValueJson
         if (withType) json.WriteString("contentType"u8, value.ContentType);
     }
 
-    /// <summary>Writes a value that is to be stored: what claims to be JSON must be JSON.</summary>
+    /// <summary>
+    /// Writes a value for a request that will store it. A value with the JSON media type must be valid JSON.
+    /// </summary>
     /// <exception cref="JsonException">The media type is JSON, but the bytes are not.</exception>
     public static void WriteToStore(Utf8JsonWriter json, Value value)
     {
@@ -74,7 +80,7 @@ internal static class ValueJson
         return Decode(member, encoding, out var bytes) is { } error ? throw new JsonException(error) : new(bytes, type);
     }
 
-    /// <summary>The bytes of a value that is not JSON.</summary>
+    /// <summary>Decodes the bytes of a non-JSON value from the "value" member, which holds text or base64.</summary>
     /// <param name="member">The JSON text of "value".</param>
     /// <returns>What is wrong; null if nothing is.</returns>
     public static string? Decode(ReadOnlySpan<byte> member, string? encoding, out byte[] bytes)

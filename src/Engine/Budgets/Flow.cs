@@ -2,7 +2,9 @@ using System.Net;
 
 namespace OrleansKv.Engine;
 
-/// <summary>A client, as far as a node can tell clients apart.</summary>
+/// <summary>
+/// Identifies a client by its IP address and the name on its credentials, as far as the node knows them.
+/// </summary>
 /// <param name="Address">The client's IP address; null if unknown.</param>
 /// <param name="Holder">The name of the client's token or certificate.</param>
 public readonly record struct ClientId(IPAddress? Address, string? Holder);

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Engine;
 
-/// <summary>How much of a budget each holder has. Those that hold nothing take no memory. Not thread-safe.</summary>
+/// <summary>
+/// Tracks how much of a budget each holder is using. A holder that uses nothing takes no memory. Not thread-safe.
+/// </summary>
 internal sealed class Holdings<T>
     where T : notnull
 {

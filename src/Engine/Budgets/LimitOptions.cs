@@ -113,6 +113,6 @@ public sealed class LimitOptions
     }
 }
 
-/// <summary>Checks the ranges; its code is generated from the attributes.</summary>
+/// <summary>Validates the ranges of <see cref="LimitOptions"/>. The code is generated from their attributes.</summary>
 [OptionsValidator]
 internal sealed partial class LimitOptionsValidator : IValidateOptions<LimitOptions>;

@@ -1,8 +1,8 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Bounds the requests in progress. Beyond the limit there is a reserve for clients that have few, so that a client
-/// with thousands of connections does not shut them out.
+/// Limits the number of requests in progress. Beyond the limit there is a reserve for clients with few requests, so
+/// that a client with thousands of connections does not shut them out.
 /// </summary>
 internal sealed class RequestSlots(LimitOptions limits)
 {

@@ -23,7 +23,9 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     private bool _hasRequestSlot = true;
     private bool _hasListingSlot;
 
-    /// <summary>The request's wait for permission to list; null until it first lists.</summary>
+    /// <summary>
+    /// The task that tells whether the request was allowed to list keys; null until its first listing.
+    /// </summary>
     private Task<bool>? _listing;
 
     public WorkLimit.Place? Place => place;

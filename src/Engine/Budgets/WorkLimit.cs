@@ -25,19 +25,18 @@ public sealed class WorkLimit(TimeProvider clock)
     internal static readonly TimeSpan Target = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The lowest that the limit can fall: about 60 small changes. One request is always admitted, whatever its size:
-    /// it shows whether the node is faster again.
+    /// The minimum of the adaptive write limit, in bytes: about 60 small changes. One request is always admitted,
+    /// whatever its size, to show whether the node is faster again.
     /// </summary>
     internal const long MinBytes = 512 * 1024;
 
-    /// <summary>
-    /// The limit before anything is measured: as much as a slow disk can store before changes time out.
-    /// </summary>
+    /// <summary>The initial write limit, in bytes: as much as a slow disk can store before changes time out.</summary>
     internal const long InitialBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// The fraction of the limit that each size class may admit beyond the limit, for clients below their fair share.
-    /// Other changes do not count toward it: one large change can exceed a low limit by more than that.
+    /// How far clients below their fair share may exceed the write limit, as a fraction of that limit for each request
+    /// size. Other changes do not count toward this allowance, because one large change can exceed a low limit by more
+    /// than that.
     /// </summary>
     private const double Overdraft = 0.5;
 

@@ -13,7 +13,10 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
 
     private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>When each recent run of requests was last logged. Also the lock for itself.</summary>
+    /// <summary>
+    /// When each caller's repeated action was last logged, so that a long series of requests does not flood the log.
+    /// Also its own lock.
+    /// </summary>
     private readonly Dictionary<(string Holder, string? Application, string Action), long> _runs = [];
 
     /// <summary>Logs the request, unless it is logged already or will be refused for lack of the role.</summary>

@@ -2,7 +2,10 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Engine;
 
-/// <summary>What a client sends so that its retries of a change are applied once (rule R60).</summary>
+/// <summary>
+/// A client's idempotency key with the timing of its first attempt, by which a retried change is applied only once
+/// (rule R60).
+/// </summary>
 /// <param name="Text">Its idempotency key, which <see cref="IdempotencyKeys.IsValid"/> accepts.</param>
 /// <param name="Age">How long ago the first attempt was sent; zero if the client did not say.</param>
 /// <param name="Received">When a node received the first attempt; none if the client did not say.</param>

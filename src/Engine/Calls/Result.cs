@@ -1,6 +1,6 @@
 namespace OrleansKv.Engine;
 
-/// <summary>What a call of the engine returns, or why it was not carried out.</summary>
+/// <summary>The result of an engine call: either its value, or the reason why the call was refused.</summary>
 public readonly struct Result<T>
 {
     private Result(T? value, Refusal? refusal) => (Value, Refusal) = (value!, refusal);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Edits of several keys that take effect together, or not at all.</summary>
+/// <summary>Runs read-modify-write edits of several keys as one transaction: all take effect, or none.</summary>
 public static class DraftTransaction
 {
     /// <summary>

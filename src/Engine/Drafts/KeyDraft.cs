@@ -56,8 +56,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public Value? String => Is(ValueKind.String) ? _value : null;
 
     /// <summary>
-    /// The key's value as this type of collection, with its strings encoded by <see cref="CollectionJson"/>. Call
-    /// <see cref="Altered"/> after a change.
+    /// The key's value, parsed as an editable Redis collection whose strings are encoded by
+    /// <see cref="CollectionJson"/>. Call <see cref="Altered"/> after a change.
     /// </summary>
     public OrderedDictionary<string, string> Hash => Collection(ValueKind.Hash, CollectionJson.ReadHash);
 
@@ -146,7 +146,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Expiry = other.Expiry;
     }
 
-    /// <summary>Saves the current state.</summary>
+    /// <summary>Saves the state of this working copy, so that later edits can be undone.</summary>
     /// <returns>An action that undoes all later edits. It may be called only once.</returns>
     public Action Checkpoint()
     {

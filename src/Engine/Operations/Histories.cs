@@ -89,8 +89,8 @@ public static class Histories
     }
 
     /// <summary>
-    /// Purges an application's histories to complete its clear, whose deletes have moved the values there. The caller
-    /// has recorded the clear in the audit log.
+    /// Purges an application's histories after the application was cleared, because deleting its keys has moved their
+    /// values into the histories. The caller has recorded the clear in the audit log.
     /// </summary>
     /// <returns>How many keys had earlier revisions.</returns>
     public static async ValueTask<Result<long>> PurgeClearedAsync(this StoreEngine engine, Caller caller)

@@ -4,7 +4,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Engine;
 
-/// <summary>Takes entries from a range of keys.</summary>
+/// <summary>Treats a range of keys as a queue, from which workers atomically take entries.</summary>
 public static class Queues
 {
     /// <summary>

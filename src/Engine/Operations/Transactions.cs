@@ -2,7 +2,9 @@ using System.Text;
 
 namespace OrleansKv.Engine;
 
-/// <summary>Transactions as clients send them: comparisons, then one of two lists of operations.</summary>
+/// <summary>
+/// Validates and runs clients' transactions, which consist of comparisons and two alternative lists of operations.
+/// </summary>
 public static class Transactions
 {
     /// <summary>Validates and runs a transaction.</summary>
@@ -24,7 +26,9 @@ public static class Transactions
         };
     }
 
-    /// <summary>Reads distinct keys atomically. It writes nothing, unless they keep changing.</summary>
+    /// <summary>
+    /// Reads distinct keys atomically. Nothing is written, unless the keys keep changing during the read.
+    /// </summary>
     public static async ValueTask<Result<IReadOnlyList<KeyState>>> ReadTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, CancellationToken cancellation)
     {

@@ -5,13 +5,13 @@ using System.Text.Json.Serialization;
 
 namespace OrleansKv.Engine;
 
-/// <summary>One token. The secret itself is not stored.</summary>
+/// <summary>A stored access token: its name, hash and permissions. The secret itself is not stored.</summary>
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits: 256 random bits need no slower hash.</param>
 /// <param name="Prefixes">The key prefixes to which the token is limited; empty for all keys.</param>
 public sealed record AccessToken(
     string Name, string Hash, Role Role, IReadOnlyList<string> Prefixes, DateTimeOffset Created)
 {
-    /// <summary>Whether the other one differs at most in the time at which it was created.</summary>
+    /// <summary>Whether the other token equals this one, apart from its creation time.</summary>
     public bool IsSameAs(AccessToken other) =>
         (Name, Hash, Role) == (other.Name, other.Hash, other.Role) && Prefixes.SequenceEqual(other.Prefixes);
 
@@ -24,7 +24,7 @@ public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
     /// <summary>The maximum number of tokens. Every node keeps the whole table in memory.</summary>
     public const int MaxTokens = 1000;
 
-    /// <summary>The name of the system key.</summary>
+    /// <summary>The name of the system key that stores the token table.</summary>
     public const string Name = "tokens";
 
     private readonly Dictionary<string, AccessToken> _byHash = Tokens.ToDictionary(token => token.Hash);

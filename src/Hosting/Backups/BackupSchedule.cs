@@ -25,7 +25,7 @@ internal sealed class BackupSchedule(
     private BackupFolder? _folder;
     private BackupHeader? _newest;
 
-    /// <summary>How many backups of an interval were deleted or damaged.</summary>
+    /// <summary>A backup interval, and how many of the backups made in it were deleted or damaged.</summary>
     private (DateTimeOffset Interval, int Count) _losses;
 
     public BackupScheduleStatus Status => _status;

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv.Hosting.Backups;
 
-/// <summary>Where a path is stored.</summary>
+/// <summary>
+/// The physical location of a path: its mount point, its file system, and its path within that file system.
+/// </summary>
 /// <param name="MountPoint">Where its disk or share is mounted; empty if that is unknown.</param>
 /// <param name="Device">Identifies the file system.</param>
 /// <param name="Path">The path within the file system.</param>

@@ -7,7 +7,7 @@ namespace OrleansKv.Hosting;
 
 /// <summary>
 /// Keeps a node from converting the store of release 0.1 while most other nodes still run that release, which could not
-/// open the folder afterward. Such a node does not understand the current peer handshake, so it is recognized by its
+/// open the folder afterward. A 0.1 node does not understand the current peer handshake, so it is recognized by its
 /// cluster status, which is read over HTTP.
 /// </summary>
 internal static class FirstReleasePeers

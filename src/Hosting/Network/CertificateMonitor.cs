@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Hosting.Network;
 
-/// <summary>Picks up new certificates while the node runs, and warns before its own or a CA expires.</summary>
+/// <summary>
+/// Reloads changed certificates while the node runs, and warns before the node's certificate or a CA's expires.
+/// </summary>
 internal sealed class CertificateMonitor : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

@@ -20,7 +20,10 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     /// </summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gives up on a slow lookup early, so that the log names DNS. A later attempt gets its answer.</summary>
+    /// <summary>
+    /// Opens the TCP connections to peers. It gives up on a slow DNS lookup early, so that the log names DNS as the
+    /// cause; a later attempt gets the lookup's answer.
+    /// </summary>
     private static readonly Dialer Dialer = new(ConnectTimeout) { MaxLookup = TimeSpan.FromSeconds(2) };
 
     /// <summary>A read buffer that is large enough for the frames of many replies in one read.</summary>

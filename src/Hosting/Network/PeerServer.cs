@@ -29,7 +29,7 @@ internal sealed class PeerServer : IPeerServer
     public const string HelloPath = "/peer/hello";
     public const string StreamPath = "/peer/stream";
 
-    /// <summary>The protocol of an upgraded connection.</summary>
+    /// <summary>The protocol name in the HTTP Upgrade header that opens a peer stream.</summary>
     public const string Protocol = "orleanskv-frames";
 
     /// <summary>

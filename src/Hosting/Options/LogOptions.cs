@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>The object "log" of the cluster file.</summary>
+/// <summary>The "log" section of the cluster file, which configures a node's logging.</summary>
 /// <param name="Level">The lowest level that is logged.</param>
 /// <param name="Format">How the lines of the log are written: see <see cref="LogFormat"/>.</param>
 public sealed record LogOptions(
@@ -30,12 +30,12 @@ public sealed record LogOptions(
 /// <summary>How a node writes the lines of its log.</summary>
 public enum LogFormat
 {
-    /// <summary>For people: date and time, level, source, message.</summary>
+    /// <summary>Plain text for people to read: date and time, level, source, message.</summary>
     Text,
 
     /// <summary>One JSON object a line.</summary>
     Json,
 
-    /// <summary>With the priorities of syslog, for the journal of systemd, which adds the time.</summary>
+    /// <summary>Lines with syslog priorities, for the systemd journal, which adds the time.</summary>
     Systemd,
 }

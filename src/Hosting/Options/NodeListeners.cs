@@ -2,7 +2,7 @@ using OrleansKv.Hosting.Network;
 
 namespace OrleansKv.Hosting.Options;
 
-/// <summary>Where a node listens, given its addresses.</summary>
+/// <summary>Derives the addresses that a node binds from its addresses in the cluster file.</summary>
 public static class NodeListeners
 {
     extension(NodeAddress node)

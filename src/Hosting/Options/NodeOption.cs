@@ -27,7 +27,7 @@ public enum OptionKind
     Section,
 }
 
-/// <summary>An option of a node.</summary>
+/// <summary>The definition of one configuration option of a node: its name, type and allowed values.</summary>
 /// <param name="Name">Its name in the cluster file, such as "disk.quotaMiB".</param>
 /// <param name="Allowed">The allowed values, in words.</param>
 /// <param name="Default">The default, in words.</param>
@@ -55,7 +55,7 @@ public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, st
     /// <summary>The allowed range, if the option is a number.</summary>
     public OptionRangeAttribute? Range { get; init; }
 
-    /// <summary>The environment variable that the documentation names.</summary>
+    /// <summary>The option's documented environment variable.</summary>
     public string Variable => Flag is null ? VariableOfName : Prefix + Flag[2..].Replace('-', '_').ToUpperInvariant();
 
     /// <summary>

@@ -148,7 +148,7 @@ internal static class CommandLine
         string.Join(", ", table.All.Select(option => option.Flag).OfType<string>());
 }
 
-/// <summary>Finds the name that was probably meant.</summary>
+/// <summary>Suggests the valid name that is closest to a misspelled one.</summary>
 internal static class Spelling
 {
     /// <returns>The name with the smallest edit distance to the word.</returns>

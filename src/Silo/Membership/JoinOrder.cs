@@ -16,7 +16,9 @@ internal sealed class JoinOrder(NodeId self, Func<NodeSet> running, IMembershipT
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Schedules the wait for the startup stage just before Orleans inserts the silo's row.</summary>
+    /// <summary>
+    /// Makes the silo wait for its turn to join, just before Orleans inserts its row into the membership table.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(JoinOrder), ServiceLifecycleStage.AfterRuntimeGrainServices - 1, WaitAsync);
 

@@ -133,7 +133,7 @@ internal static class MembershipQueries
             """),
     ];
 
-    /// <summary>SiloStatus.Dead.</summary>
+    /// <summary>The number that stands for SiloStatus.Dead in the membership table.</summary>
     private const int Dead = 6;
 
     private const string SqliteInsertVersion = """

@@ -19,7 +19,10 @@ internal sealed class SiloIdentity(
     IOptions<EndpointOptions> endpoints)
     : ILocalSiloDetails
 {
-    /// <summary>The highest generation that is taken from the clock. It leaves room for all later starts.</summary>
+    /// <summary>
+    /// The highest silo generation that is derived from the clock. The cap leaves higher numbers for all later
+    /// restarts.
+    /// </summary>
     private const int LastByClock = 2_000_000_000;
 
     private static readonly DateTimeOffset Epoch = new(2022, 1, 1, 0, 0, 0, TimeSpan.Zero);

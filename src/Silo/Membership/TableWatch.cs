@@ -19,7 +19,7 @@ internal sealed class TableWatch(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <summary>Polls until the table is lost.</summary>
+    /// <summary>Polls the membership table until it has been deleted, damaged or replaced.</summary>
     /// <returns>The reason, for the log.</returns>
     public async Task<string> UntilLostAsync(TimeProvider time, CancellationToken cancellation)
     {

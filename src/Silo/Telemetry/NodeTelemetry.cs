@@ -123,7 +123,7 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         _ => new() { CardinalityLimit = MaxSeries },
     };
 
-    /// <summary>Whether an OTLP endpoint is configured for a signal.</summary>
+    /// <summary>Whether an OTLP endpoint is configured for a kind of telemetry, such as metrics or traces.</summary>
     /// <param name="signal">"METRICS" or "TRACES", as in the names of the environment variables.</param>
     private static bool HasCollector(string signal) =>
         !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))

@@ -7,8 +7,9 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Remembers under which ballot and clear epoch rows were accepted, in 16 bytes each. Without reading the disk, that is
-/// enough to confirm to a reader that this replica has its entry, and to overwrite the row by the next accept.
+/// A hash table of the ballot and clear epoch under which each row was accepted, in 16 bytes per row. Without reading
+/// the disk, the replica can then confirm that it holds the same entry as a reader, and let the next accept overwrite
+/// the row.
 /// </summary>
 /// <remarks>
 /// A fingerprint is a hash of key, ballot and epoch under a secret of this process. A lookup gives a wrong answer with
@@ -55,7 +56,9 @@ internal sealed class BallotFingerprints(int slots)
         Volatile.Write(ref bucket[at].Fingerprint, Hash(key, accepted, epoch));
     }
 
-    /// <summary>Replaces what is known of the key.</summary>
+    /// <summary>
+    /// Replaces the key's fingerprint with that of its new row, or removes it if the key has no entry.
+    /// </summary>
     /// <param name="row">Null: the key is absent.</param>
     public void Set(Key key, StoredRow? row)
     {

@@ -16,7 +16,8 @@ internal sealed class KeySummary(string folder, Guid disk)
     public const string FileName = "store.keys";
 
     /// <summary>
-    /// The fewest rows for which a shutdown saves the file. A start counts fewer rows within a second.
+    /// The fewest rows for which the summary file is saved at shutdown. Fewer rows are counted within a second at
+    /// startup.
     /// </summary>
     internal const int MinRows = 10_000;
 
@@ -29,7 +30,8 @@ internal sealed class KeySummary(string folder, Guid disk)
     private const int LargestShare = 8;
 
     /// <summary>
-    /// The most bytes that a start reads to update a stale file. Beyond that, rows are counted in the background.
+    /// The most bytes that are read at startup to update a stale summary file. Beyond that, rows are counted in the
+    /// background.
     /// </summary>
     private const long MaxUnsaved = 8 * Interval;
     private const long SmallestRow = 256;
@@ -54,7 +56,7 @@ internal sealed class KeySummary(string folder, Guid disk)
             () => Write(file), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    /// <summary>Waits until no file is being written.</summary>
+    /// <summary>Waits for a background save of the summary file to finish.</summary>
 #pragma warning disable RS0030 // the folder must not be unlocked before, and closing a store blocks anyway
     public void Settle() => _saving.Wait();
 #pragma warning restore RS0030

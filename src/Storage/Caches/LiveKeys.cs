@@ -28,23 +28,28 @@ internal sealed class LiveKeys(bool isComplete)
     /// </summary>
     private readonly byte[] _valueless = new byte[1 << 22];
 
-    /// <summary>The change numbers of rows that were replaced while a page is read.</summary>
+    /// <summary>
+    /// The change numbers of the rows that commits replace while <see cref="CountPage"/> reads a page.
+    /// </summary>
     private readonly HashSet<long> _replaced = [];
 
-    /// <summary>The rows that were added while a page is read.</summary>
+    /// <summary>The rows that commits add while <see cref="CountPage"/> reads a page.</summary>
     private readonly List<StoredRow> _added = [];
     private PreparedCommit? _writing;
     private bool _isReading;
     private KeyTotals _totals;
     private long _erasures;
 
-    /// <summary>The sum of the filter's counters.</summary>
+    /// <summary>The sum of all counters in the Bloom filter of valueless rows.</summary>
     private long _filtered;
 
-    /// <summary>The rows up to this change number are counted. MaxValue: all are, and new ones are added.</summary>
+    /// <summary>
+    /// The change number up to which rows have been counted. MaxValue once all are, after which each commit adds its
+    /// own rows.
+    /// </summary>
     private long _counted = isComplete ? long.MaxValue : 0;
 
-    /// <summary>The totals over all rows; null until all rows have been counted.</summary>
+    /// <summary>The key counts and the highest ballot and revision; null until all rows have been counted.</summary>
     public KeyTotals? Totals
     {
         get
@@ -80,7 +85,7 @@ internal sealed class LiveKeys(bool isComplete)
         return keys;
     }
 
-    /// <summary>Encodes the totals and the filter.</summary>
+    /// <summary>Encodes the key totals and the Bloom filter of valueless rows, for the summary file.</summary>
     /// <returns>False if not all rows have been counted.</returns>
     public bool TryWrite(ByteWriter to)
     {
@@ -99,8 +104,9 @@ internal sealed class LiveKeys(bool isComplete)
     }
 
     /// <summary>
-    /// The number of rows without a value, as the lower of two bounds: the filter also has what crashes left in it, and
-    /// the totals omit the store's own keys. Null if not all rows have been counted.
+    /// Estimates the number of rows without a value; null until all rows have been counted. Takes the lower of two
+    /// overestimates: the Bloom filter's count, which includes rows left over from crashes, and the rows missing from
+    /// the key counts, which include the store's own keys.
     /// </summary>
     /// <param name="rows">The number of all rows.</param>
     public long? Valueless(long rows)
@@ -145,8 +151,8 @@ internal sealed class LiveKeys(bool isComplete)
     }
 
     /// <summary>
-    /// Brings what was saved earlier up to date, before it is used. The rows that were replaced meanwhile stay in the
-    /// filter, which only costs their keys a read.
+    /// Updates statistics that were loaded from the summary file with the commits since it was saved. The rows that
+    /// were replaced meanwhile stay in the Bloom filter, which only costs their keys a read.
     /// </summary>
     /// <param name="since">All rows that were stored since.</param>
     public void CatchUp(KeyTotals totals, IEnumerable<StoredRow> since)

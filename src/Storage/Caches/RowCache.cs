@@ -131,7 +131,9 @@ internal sealed class RowCache(long capacity, int fingerprints)
         lock (_lock) return _ballots.StandIn(key, accepted, epoch);
     }
 
-    /// <summary>Runs the beginning or the end of a commit, so that no row is installed meanwhile.</summary>
+    /// <summary>
+    /// Runs the first or last step of a commit under the cache's lock, so that no reader adds a row meanwhile.
+    /// </summary>
     public void Exclusively(Action act)
     {
         lock (_lock) act();
@@ -154,7 +156,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         }
     }
 
-    /// <summary>Replaces what is known of a key by the row that the writer committed.</summary>
+    /// <summary>Updates the cache with the row that the writer has committed for a key.</summary>
     /// <param name="admits">
     /// Whether to add the row if it is not cached yet. False for rows that are copied from peers.
     /// </param>
@@ -225,7 +227,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
     }
 
     /// <summary>
-    /// Evicts the first row that was not read since the hand passed it; the rows before it get a second chance.
+    /// Evicts one row by the clock algorithm: rows that were read since they were last examined get a second chance.
     /// </summary>
     private void Evict()
     {

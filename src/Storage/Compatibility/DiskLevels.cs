@@ -1,8 +1,8 @@
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The feature level at which each part of the disk format was introduced. A disk below that level still commits its
-/// starts and its configuration, but must stay readable by the release that wrote it (rule R146).
+/// The feature level at which each part of the disk format was introduced. A disk below that level still records
+/// restarts and configuration changes, but must stay readable by the release that wrote it (rule R146).
 /// </summary>
 public static class DiskLevels
 {

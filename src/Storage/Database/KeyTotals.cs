@@ -4,7 +4,9 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Storage;
 
-/// <summary>Sums and maxima over all rows of a store. The maxima do not fall when a row is removed.</summary>
+/// <summary>
+/// A store's key counts, and the highest ballot and revision of its rows. The maxima do not fall when a row is removed.
+/// </summary>
 /// <param name="Epoch">The clear epoch.</param>
 /// <param name="HighestRevision">
 /// The highest revision of the rows that a backup includes, or the revision floor if that is higher. The floor covers

@@ -18,7 +18,7 @@ internal static class MetaRow
     public const string Loss = "loss";
     public const string Origin = "origin";
 
-    /// <summary>The feature level, if it is above the first one.</summary>
+    /// <summary>The name of the row that stores the feature level, if that is above the first level.</summary>
     public const string Level = "level";
 
     /// <summary>
@@ -37,7 +37,7 @@ internal static class MetaRow
     private const byte CensusVersion = DiskLevels.Censuses;
 
     /// <summary>
-    /// The row that every commit writes, with the commit count, the last change number and the row counts.
+    /// The name of the row that every commit writes, with the commit count, the last change number and the row counts.
     /// </summary>
     public const string Last = "last";
 
@@ -99,7 +99,7 @@ internal static class MetaRow
         });
     }
 
-    /// <summary>The version that the envelope of a row must have.</summary>
+    /// <summary>Returns the format version that a meta row's first byte must hold.</summary>
     private static byte VersionOf(string name, ReadOnlySpan<byte> row) => name == Level ? LevelVersion
         : name == Last && row is [TotalsVersion or CensusVersion, ..] ? row[0]
         : RecordEnvelope.Version;

@@ -22,19 +22,21 @@ public sealed record OpenFiles(int? Limit)
     /// </summary>
     private const int MinShare = 16;
 
-    /// <summary>The limit of this process; .NET has raised it to the hard limit.</summary>
+    /// <summary>The file descriptor budget of this process, whose limit .NET has raised to the hard limit.</summary>
     public static OpenFiles Current { get; } = new(Read());
 
-    /// <summary>Connections of clients over HTTP.</summary>
+    /// <summary>The number of file descriptors for clients' HTTP connections.</summary>
     public int Clients => Share(10);
 
-    /// <summary>Connections to the peer port.</summary>
+    /// <summary>The number of file descriptors for connections to the peer port.</summary>
     public int Peers => Share(1);
 
-    /// <summary>Connections to the silo port, and as many to the gateway.</summary>
+    /// <summary>
+    /// The number of file descriptors for connections to the silo port. The gateway gets as many again.
+    /// </summary>
     public int Silos => Share(1);
 
-    /// <summary>Files of the database that are kept open; others are opened when they are read.</summary>
+    /// <summary>The number of database files that may be kept open; others are opened when they are read.</summary>
     public int Database => Share(2);
 
     /// <summary>The given number of sixteenths of the available descriptors. All uses together take fifteen.</summary>

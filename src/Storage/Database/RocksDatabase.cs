@@ -124,7 +124,7 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Throws if the iterator ended because of an error.</summary>
     public void Check(RocksIterator iterator) => ThrowIf(iterator.Error());
 
-    /// <summary>Bytes of the files that hold the registers, superseded records included.</summary>
+    /// <summary>The size, in bytes, of the files that hold the keys' records, including superseded ones.</summary>
     public long RegisterBytes => Number("rocksdb.live-blob-file-size") + Number("rocksdb.live-sst-files-size");
 
     /// <summary>Bytes of the tables and blob files of all families, without those still being written.</summary>
@@ -136,7 +136,7 @@ internal sealed class RocksDatabase : IDisposable
     /// </summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
-    /// <summary>The size of the registers that are only in the log and in memory.</summary>
+    /// <summary>The size, in bytes, of the memtables that hold the keys' records until they are flushed.</summary>
     public long MemoryBytes => Number("rocksdb.cur-size-all-mem-tables");
 
     /// <summary>
@@ -226,8 +226,8 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>
-    /// Makes a database of hard links to all files of this one, in a new folder of the same file system. The rows in
-    /// memory are written to files first.
+    /// Creates a checkpoint: a copy of the database made of hard links, in a new folder of the same file system. The
+    /// memtables are flushed first.
     /// </summary>
     public void Link(string path)
     {
@@ -281,7 +281,7 @@ internal sealed class RocksDatabase : IDisposable
 
     private HashSet<string> TableNames() => [.. RegisterTables().Select(table => table.Name)];
 
-    /// <summary>The files of large records, the oldest first.</summary>
+    /// <summary>Lists the blob files, which hold the large records, oldest first.</summary>
     private List<FileInfo> BlobFiles() =>
         [.. new DirectoryInfo(_path).GetFiles("*.blob")
             .OrderBy(file => file.Name.Length).ThenBy(file => file.Name, StringComparer.Ordinal)];
@@ -330,10 +330,10 @@ internal sealed class RocksDatabase : IDisposable
         if (error != 0) throw StoreErrors.Rocks(_folder, RocksException.Take(error), _isOpen);
     }
 
-    /// <summary>One sorted file. Its rows include superseded and erased ones.</summary>
+    /// <summary>One SST file of the database. Its row count includes superseded and erased rows.</summary>
     internal sealed record Table(string Name, byte[] FirstKey, long Rows);
 
-    /// <summary>A use of the database, which must not be closed meanwhile.</summary>
+    /// <summary>A guard that keeps the database open until the guard is disposed.</summary>
     internal readonly ref struct Usage(RocksDatabase database)
     {
         public void Dispose() => Interlocked.Decrement(ref database._uses);

@@ -5,7 +5,7 @@ using static OrleansKv.Storage.RocksNative;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// A position in a snapshot of a column family. The database must stay open until it is disposed.
+/// A RocksDB iterator over a snapshot of a column family. The database must stay open until the iterator is disposed.
 /// </summary>
 /// <param name="iterator">The native iterator, which this object destroys when it is disposed.</param>
 internal sealed class RocksIterator(nint iterator) : IDisposable
@@ -37,10 +37,13 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
         static nuint Bytes(string bound) => (nuint)Encoding.UTF8.GetByteCount(bound);
     }
 
-    /// <summary>False at the end, and after an error: <see cref="RocksDatabase.Check"/> tells them apart.</summary>
+    /// <summary>
+    /// Whether the iterator is at a row. False at the end and after an error, which <see cref="RocksDatabase.Check"/>
+    /// tells apart.
+    /// </summary>
     public bool IsValid => rocksdb_iter_valid(_iterator) != 0;
 
-    /// <summary>The key of the row, until the position changes.</summary>
+    /// <summary>The key of the current row, valid until the iterator moves.</summary>
     public unsafe ReadOnlySpan<byte> Key
     {
         get
@@ -50,7 +53,7 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
         }
     }
 
-    /// <summary>The value of the row, until the position changes.</summary>
+    /// <summary>The value of the current row, valid until the iterator moves.</summary>
     public unsafe ReadOnlySpan<byte> Value
     {
         get

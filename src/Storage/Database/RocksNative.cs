@@ -399,7 +399,7 @@ internal static partial class RocksNative
     }
 }
 
-/// <summary>An error of RocksDB, in its words.</summary>
+/// <summary>An error reported by RocksDB, with RocksDB's own message.</summary>
 internal sealed class RocksException(string message) : Exception(message)
 {
     /// <summary>Creates an exception from the error string of a native call, and frees that string.</summary>

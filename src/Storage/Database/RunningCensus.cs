@@ -5,7 +5,8 @@ namespace OrleansKv.Storage;
 internal readonly record struct RunningCensus(KeyCensus Sums, bool IsWhole)
 {
     /// <summary>
-    /// The sums to which a batch's rows are then applied, adjusted for a clear or a bulk erase in that batch.
+    /// Returns the row counts and hash sums from which a batch starts: the current ones, adjusted for a clear or a bulk
+    /// erase in that batch.
     /// </summary>
     /// <param name="survivors">The rows that a <see cref="Sweep"/> keeps; null for any other batch.</param>
     public RunningCensus Before(CommittedState state, long epoch, IEnumerable<StoredRow>? survivors) =>

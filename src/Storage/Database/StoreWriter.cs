@@ -95,7 +95,9 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         database.Write(_write, isLogged: false);
     }
 
-    /// <summary>Adds the state of another store to a new database, after its rows, and syncs all.</summary>
+    /// <summary>
+    /// Writes the metadata of a new database after its rows have been loaded, and makes everything durable.
+    /// </summary>
     public void LoadMeta(CommittedState state)
     {
         _write.Clear();
@@ -151,7 +153,9 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     }
 }
 
-/// <summary>A commit before it is written.</summary>
+/// <summary>
+/// A batch that is ready to be written: its rows have change numbers, and the resulting state is computed.
+/// </summary>
 /// <param name="Before">The rows of its keys before it; null: absent.</param>
 /// <param name="After">The rows of its keys after it, in the order of their change numbers; erased ones too.</param>
 /// <param name="State">The state of the store after it.</param>
@@ -163,11 +167,11 @@ internal sealed record PreparedCommit(
     /// <summary>The approximate size of the commit's rows on disk.</summary>
     public long Bytes => After.Sum(row => (long)row.BytesOnDisk);
 
-    /// <summary>Roughly the size of the records that it replaces or erases.</summary>
+    /// <summary>The approximate size of the records that the commit replaces or erases.</summary>
     public long SupersededBytes => Before.Values.Sum(row => (long)(row?.BytesOnDisk ?? 0));
 }
 
-/// <summary>The state of a store besides its registers, as of the last commit.</summary>
+/// <summary>A store's metadata as of the last commit: its state other than the rows of its keys.</summary>
 /// <param name="Commits">The number of commits since the store was created.</param>
 internal sealed record CommittedState(
     ReplicaState State,
@@ -184,7 +188,7 @@ internal sealed record CommittedState(
         ReplicaState.Initial, null, ImmutableDictionary<NodeId, PeerProgress>.Empty,
         ImmutableDictionary<NodeId, PeerStart>.Empty, 0, 0, 0, 0, null);
 
-    /// <summary>See <see cref="IAcceptorStore.Level"/>.</summary>
+    /// <summary>The store's feature level; see <see cref="IAcceptorStore.Level"/>.</summary>
     public int Level { get; init; } = FeatureLevel.First;
 
     public StoreOrigin? Origin { get; init; }
@@ -195,7 +199,8 @@ internal sealed record CommittedState(
     public KeyTotals? Totals { get; init; }
 
     /// <summary>
-    /// The sums by which replicas are compared. Stored from feature level 5; otherwise null until this process commits.
+    /// The row counts and hash sums by which replicas are compared. Stored from feature level 5; otherwise null until
+    /// this process commits.
     /// </summary>
     public RunningCensus? Census { get; init; }
 

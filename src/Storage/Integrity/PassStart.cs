@@ -14,7 +14,9 @@ internal static class PassStart
     /// </summary>
     private const double GoldenRatio = 0.6180339887498949;
 
-    /// <summary>Finds the key for one start of the node. Reads the keys of about one table.</summary>
+    /// <summary>
+    /// Chooses the key at which passes begin in this run of the node. Reads the keys of about one SST file.
+    /// </summary>
     /// <param name="boot">The number of that start.</param>
     /// <returns>The key in UTF-8; empty to begin at the first key.</returns>
     public static byte[] KeyFor(RocksDatabase database, long boot)

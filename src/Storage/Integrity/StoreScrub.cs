@@ -4,9 +4,9 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// One pass over everything that a store holds, as it is on the disk: past the caches of RocksDB and, where the file
-/// system allows it, past that of the system. Every block and every record is verified, and the registers are compared
-/// with the changes. Not thread-safe.
+/// One verification pass over everything that a store has on disk, bypassing RocksDB's caches and, where the file
+/// system allows it, the page cache. Every block and every record is verified, and the keys' records are compared with
+/// the index of changes. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// It reads a snapshot: hard links to the files of the store in a folder beside it, which is deleted at the end. Files
@@ -68,13 +68,13 @@ public sealed class StoreScrub : IDisposable
         }
     }
 
-    /// <summary>The rows that were read.</summary>
+    /// <summary>The number of rows that the scrub has read so far.</summary>
     public long Rows => _registers.Rows;
 
     /// <summary>How much of the pass is done, 0 to 1.</summary>
     public double Progress => _expected == 0 ? 0 : Math.Min(1, (_registers.Rows + _changes.Rows) / (2.0 * _expected));
 
-    /// <summary>Reads and verifies some more. Blocks while the disk is read.</summary>
+    /// <summary>Reads and verifies the next part of the store. Blocks while the disk is read.</summary>
     /// <param name="read">The approximate number of bytes read from the disk.</param>
     /// <returns>False when everything was read and is whole.</returns>
     /// <exception cref="StoreException">The store is damaged, which is recorded; or it cannot be read.</exception>

@@ -39,10 +39,13 @@ internal sealed class SyncMark : IDisposable
         Loss = ReadLoss();
     }
 
-    /// <summary>What the file said when it was opened; null when it was new, damaged or another disk's.</summary>
+    /// <summary>
+    /// The last synced commit that the file recorded when it was opened; null if the file was new, damaged or another
+    /// disk's.
+    /// </summary>
     public SyncMarkState? Found { get; }
 
-    /// <summary>The damage that an earlier start recorded; null if it recorded none.</summary>
+    /// <summary>The damage that an earlier run of the node recorded; null if there is none.</summary>
     public string? Loss { get; }
 
     /// <exception cref="StoreException">The file cannot be written.</exception>

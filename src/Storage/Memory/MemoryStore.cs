@@ -216,7 +216,7 @@ public sealed class MemoryStore : IAcceptorStore
         _loss = _loss,
     };
 
-    /// <summary>Reads the state besides the rows, which stays readable after the store is closed.</summary>
+    /// <summary>Reads the store's metadata, which unlike the rows stays readable after the store is closed.</summary>
     private T ReadState<T>(Func<T> read)
     {
         lock (_lock) return read();

@@ -19,7 +19,8 @@ internal sealed class CensusCompletion
         !stored.IsWhole && _lack is { } lack && lack.Epoch == epoch ? new(stored.Sums + lack.Sums, true) : stored;
 
     /// <summary>
-    /// Returns the complete sums, or null if they are not known yet. Incomplete sums start the background scan.
+    /// Returns the counts and hash sums over all rows, or null if they are not known yet. If the stored ones are
+    /// incomplete, starts the background scan.
     /// </summary>
     public KeyCensus? TryGet(RunningCensus? stored, long epoch, RocksStore store)
     {

@@ -50,8 +50,8 @@ public sealed class LockedStore : IDisposable
     }
 
     /// <summary>
-    /// Opens the store, which takes over the lock, and adds a start to its history; creates the store if there is none,
-    /// and converts one of an older format.
+    /// Opens the store, hands it the folder's lock, and records this opening in the <see cref="StartHistory"/>. Creates
+    /// the store if there is none, and converts one of an older format.
     /// </summary>
     /// <exception cref="StoreException">
     /// The store cannot be opened, or is another node's. Nothing was overwritten.

@@ -38,7 +38,9 @@ public sealed class RocksStore : IAcceptorStore
     private volatile bool _isDisposed;
     private long _leftAtScrub;
 
-    /// <summary>The <see cref="ErasedUpTo"/> of the last commit that was begun.</summary>
+    /// <summary>
+    /// The highest change number of an erased tombstone (<see cref="ErasedUpTo"/>), including the commit in progress.
+    /// </summary>
     private long _erasingUpTo;
 
     internal RocksStore(StoreFolder folder, OpenStore open, StoreOptions options, Ballast? ballast = null)
@@ -112,8 +114,8 @@ public sealed class RocksStore : IAcceptorStore
     public bool IsShortOfSpace => _reclaimer.IsUrgent || _reserve.IsRunningOutSince(_leftAtScrub);
 
     /// <summary>
-    /// Opens the store of a folder under an exclusive lock and adds a start to its history; creates the store if there
-    /// is none, and converts one of an older format.
+    /// Opens a folder's store under an exclusive lock, and records this opening in the <see cref="StartHistory"/>.
+    /// Creates the store if there is none, and converts one of an older format.
     /// </summary>
     /// <exception cref="StoreException">
     /// The store cannot be opened, or is another node's. Nothing was overwritten.
@@ -404,7 +406,7 @@ public sealed class RocksStore : IAcceptorStore
     private bool IsInBlockCache(Key key) =>
         _database.Registers.IsInMemory(NameOf(key, stackalloc byte[Limits.KeyBytes]));
 
-    /// <summary>The key as the database stores it, in the given buffer.</summary>
+    /// <summary>Encodes a key into the given buffer, in the form that the database stores.</summary>
     private static Span<byte> NameOf(Key key, Span<byte> buffer) => buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
 
     private Register? Read(Key key, bool isOnce)

@@ -38,10 +38,12 @@ public sealed class StoreSalvage : IDisposable
         _meta = TryLoad(_database, out _) ?? _meta;
     }
 
-    /// <summary>Whose store it is; null when that cannot be read.</summary>
+    /// <summary>The identity and cluster configuration of the store; null if they cannot be read.</summary>
     public StorePeek? Found => _meta is null ? null : new(_meta.Identity, _meta.State.Configuration);
 
-    /// <summary>What the store is known to have lost, for the operator; null if it is whole.</summary>
+    /// <summary>
+    /// A message for the operator about data that the store is known to have lost; null if no loss is known.
+    /// </summary>
     public string? Loss { get; }
 
     /// <summary>The number of registers, including deleted keys; 0 when it cannot be read.</summary>

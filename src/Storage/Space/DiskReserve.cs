@@ -83,7 +83,10 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// </summary>
     public long Step => options.WithinQuota(Volatile.Read(ref _reserve) / 16, parts: 16);
 
-    /// <summary>Whether the disk is nearly full, and has lost more room than an idle node takes meanwhile.</summary>
+    /// <summary>
+    /// Whether the disk is nearly full, and has lost more space since an earlier measurement than an idle node would
+    /// use.
+    /// </summary>
     /// <param name="left">An earlier <see cref="Left"/>.</param>
     public bool HasShrunkSince(long left) => Room != DiskRoom.Ample && Left < left - Step;
 
@@ -98,7 +101,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
         return now < Math.Min(2 * reserve, left - (reserve / 4));
     }
 
-    /// <summary>Counts what a commit wrote.</summary>
+    /// <summary>Counts a commit's bytes toward the next measurement of the free space.</summary>
     public void Wrote(long bytes)
     {
         if (Interlocked.Add(ref _writtenSince, bytes) > Step) Measure();

@@ -3,10 +3,12 @@ namespace OrleansKv;
 // Releases up to 0.3 have the times and durations of a change as milliseconds, and a positional constructor.
 public sealed partial record Change
 {
-    /// <summary>A <see cref="SentAfter"/> that says no more than that it was long ago.</summary>
+    /// <summary>
+    /// The value of <see cref="SentAfter"/> for a change that was first sent at an unknown time long ago.
+    /// </summary>
     public const long LongAgo = 1;
 
-    /// <summary>A change with these properties.</summary>
+    /// <summary>Creates a change, with its times in Unix milliseconds.</summary>
     public Change(
         OperationId Id, Value? Value, Condition Condition, long ExpiresAt = 0, uint Fingerprint = 0,
         ChangeKind Kind = ChangeKind.Write, long By = 0, long AsOf = 0)
@@ -28,14 +30,14 @@ public sealed partial record Change
     /// <summary><see cref="FirstSentAfter"/> in Unix milliseconds.</summary>
     public long SentAfter { get => FirstSentAfter.Milliseconds; init => FirstSentAfter = new(value); }
 
-    /// <summary>The time by which it had been sent, in Unix milliseconds. The store sets it.</summary>
+    /// <summary>The time by which the change had been sent, in Unix milliseconds. Set by the store.</summary>
     public long SentBy { get => LastSentBy.Milliseconds; init => LastSentBy = new(value); }
 
     /// <summary>A copy of this change with an absolute expiry.</summary>
     /// <param name="unixMilliseconds">The time from which the time to live counts.</param>
     public Change WithExpiryFrom(long unixMilliseconds) => ExpiringFrom(new(unixMilliseconds));
 
-    /// <summary>The arguments of the constructor.</summary>
+    /// <summary>Deconstructs the change into the arguments of its constructor.</summary>
     public void Deconstruct(
         out OperationId Id, out Value? Value, out Condition Condition, out long ExpiresAt, out uint Fingerprint,
         out ChangeKind Kind, out long By, out long AsOf)

@@ -9,7 +9,10 @@ namespace OrleansKv;
 /// </summary>
 internal static partial class ReleasedTexts
 {
-    /// <summary>A node of 0.6 whose disk is below feature level 5 marks a forgotten outcome by this reason.</summary>
+    /// <summary>
+    /// The reason text by which a 0.6 node below feature level 5 reports that a key has forgotten whether an earlier
+    /// attempt was applied.
+    /// </summary>
     private const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
 
     public static WriteResult FromOlderPeer(WriteResult result) =>

@@ -59,8 +59,8 @@ internal sealed class LegacyStore : IDisposable
     }
 
     /// <summary>
-    /// Replaces the store by a <see cref="StoreBarrier"/> once it was converted. It is renamed first: without its WAL
-    /// it could not be recognized, should the deletion be interrupted.
+    /// Replaces the converted SQLite file with a <see cref="StoreBarrier"/>. The file is renamed first: if the deletion
+    /// were interrupted, it could not be recognized without its WAL.
     /// </summary>
     public static void Delete(string folder)
     {
@@ -101,7 +101,9 @@ internal sealed class LegacyStore : IDisposable
         }
     }
 
-    /// <summary>Compares the index of the keys with the table: a damaged index would hide keys.</summary>
+    /// <summary>
+    /// Runs SQLite's integrity check, which compares the key index with the table. A damaged index would hide keys.
+    /// </summary>
     /// <exception cref="StoreException">The store is damaged.</exception>
     public void Check()
     {
