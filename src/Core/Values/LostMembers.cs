@@ -22,7 +22,7 @@ internal sealed class LostMembers
 
     private readonly JsonTypeInfo _contract;
 
-    /// <summary>The fields that deserialization does not set, other than those that are deliberately ignored.</summary>
+    /// <summary>The fields that the serializer does not set, other than those that are deliberately ignored.</summary>
     private readonly FieldInfo[] _unset;
 
     private readonly JsonPropertyInfo[] _onlyWritten;
