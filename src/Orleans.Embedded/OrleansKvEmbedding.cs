@@ -60,19 +60,25 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Orleans' probes wait for a time of day, so no failure would be detected after a step back. And a silo whose
-    /// clock is ahead would take every new silo for dead, because it seems to have started long ago.
+    /// Orleans schedules by the time of day, so after a step back it would detect no failure and activate no grain. And
+    /// a silo whose clock is ahead would take every new silo for dead, because it seems to have started long ago.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {
-        services.TryAddKeyedSingleton<TimeProvider>(
-            TimeProviderNames.Membership,
-            (s, _) => new MonotonicTime(s.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.SystemTimers)));
+        services.TryAddKeyedSingleton(TimeProviderNames.Membership, (s, _) => SteadyClock(s));
+        services.TryAddKeyedSingleton(TimeProviderNames.ActivationManagement, (s, _) => SteadyClock(s));
         services.Configure<ClusterMembershipOptions>(o =>
         {
             o.EvictWhenMaxJoinAttemptTimeExceeded = false;
             o.SiloGenerationRetirementAge = null;
         });
+    }
+
+    /// <summary>A clock that the application has given Orleans, as in a test, is left as it is.</summary>
+    private static TimeProvider SteadyClock(IServiceProvider services)
+    {
+        var clock = services.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.SystemTimers);
+        return clock == RealTime.Clock ? new MonotonicTime(clock) : clock;
     }
 
     /// <summary>

@@ -27,8 +27,8 @@ public sealed class EmbeddedClockTests : IAsyncLifetime
         await StepAsync(TimeSpan.FromHours(-1), "back");
         await DepositAsync();
         await Bank.KillAsync(2);
-        // With Orleans' defaults, an eviction takes over a minute.
-        foreach (var account in Accounts) await Bank.ViewAsync(0, account, TimeSpan.FromMinutes(5));
+        // With Orleans' defaults, an eviction may take over a minute.
+        foreach (var account in Accounts) await Bank.ViewAsync(0, account, TimeSpan.FromMinutes(2));
         await DepositAsync();
         await Bank.StartAsync(2);
         await DepositAsync();

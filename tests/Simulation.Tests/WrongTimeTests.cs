@@ -21,7 +21,7 @@ public sealed class WrongTimeTests
     {
         var (first, count) = Seeds.Asked(usually: 2, inLongRuns: 100);
         foreach (var seed in Enumerable.Range(first, count))
-            if (RetryRun.CheckSteps(seed) is { } broken)
+            if (RetryRun.WithSteps.Check(seed) is { } broken)
                 Assert.Fail($"{broken}\nrepeat: ./test.sh --seed {seed}");
     }
 }

@@ -56,10 +56,14 @@ internal static class ClockMutants
         {
             Theme = "clocks",
         },
-        new("steps: none is noticed among random retries", 100, new Edit(
+    ];
+
+    public static IEnumerable<Mutant> OfSteps =>
+    [
+        new("steps: none is noticed among random retries", 20, new Edit(
             typeof(ClockSteps), "Measure", "contradiction <= ClockCheck.Tolerance", "after > 0"))
         {
-            Theme = "repeats-and-steps",
+            Check = typeof(RetryRun.WithSteps).FullName!,
         },
         Wrong("the time of day measures a downtime", "AllNodesAreDownDuringAStep",
             new(typeof(ClockSteps), "EarliestWithoutDowntime", "watched > milliseconds", "watched >= 0")),

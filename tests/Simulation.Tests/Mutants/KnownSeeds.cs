@@ -28,6 +28,7 @@ internal static class KnownSeeds
         ["a clear reads the epochs before it raises the floor"] = 125,
         ["answers of a start count before it is stored"] = 114,
         ["a row is read before its key is claimed"] = 112,
+        ["steps: none is noticed among random retries"] = 6,
         ["an attempt is applied above its fence"] = 112,
         ["a row is erased although it changed"] = 108,
         ["a tombstone and an erased row are equal"] = 75,

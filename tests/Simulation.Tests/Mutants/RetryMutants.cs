@@ -18,6 +18,7 @@ internal static class RetryMutants
         {
             Check = typeof(RetryRun).FullName!,
         },
+        .. ClockMutants.OfSteps,
         Wrong("a retry is not noted", "AFirstAttemptArrivesLast",
             new(typeof(RetryLog), "Lacks", "change.IsRetry", "_runs.Length < 0")),
         Wrong("a retry is applied although the log is full", "AFullLogRefusesRetries",

@@ -37,16 +37,6 @@ internal sealed class RetryRun
     public static string? Check(int seed, List<List<string>> answers) =>
         Play(PlanOf(seed), script => answers.AddRange(new RetryRun(script).Run()));
 
-    /// <summary>The run while most clocks step, both ways. Once they are right, retries must be served again.</summary>
-    public static string? CheckSteps(int seed) => Play(PlanOf(seed) with { ClockError = 0, StepEvery = 1000 }, script =>
-    {
-        new RetryRun(script).Run();
-        script.SetClocks(0);
-        script.AwaitHealing();
-        foreach (var call in new[] { Increment("late"), Transfer("late"), Push("late"), Take("late") })
-            script.Succeed(script.B, call, age: 1000);
-    });
-
     private static ShellPlan PlanOf(int seed)
     {
         var dice = new Dice(seed);
@@ -101,12 +91,21 @@ internal sealed class RetryRun
         var (call, answers, sent) = (make($"{make.Method.Name}-{_calls.Count}"), new List<string>(), _world.Now);
         _calls.Add((call, answers));
         Try(Attempts);
+        if (_world.Plan.StepEvery > 0) RetryMuchLater(call, answers);
 
         void Try(int attempts) => Send(call, _world.Now - sent, answers, answer =>
         {
             if (IsDone(answer) || answer is Forgotten || attempts == 1) Next(left - 1);
             else Try(attempts - 1);
         });
+    }
+
+    /// <summary>By then the key has usually dropped the id, and the time has stepped.</summary>
+    private void RetryMuchLater(RetriedCall call, List<string> answers)
+    {
+        var age = Dice.Between(1000, LongestDelay);
+        _lastArrival = Math.Max(_lastArrival, _world.Now + age);
+        _world.After(age, () => Send(call, age, answers, _ => { }));
     }
 
     /// <param name="then">Gets the answer, unless the client gives up first.</param>
@@ -176,4 +175,17 @@ internal sealed class RetryRun
 
     private List<(RetriedCall Call, List<string> Answers)> Done(string kind) =>
         All(kind).FindAll(call => call.Answers.Exists(IsDone));
+
+    /// <summary>The run while most clocks step, both ways. Once they are right, retries must be served again.</summary>
+    public static class WithSteps
+    {
+        public static string? Check(int seed) => Play(PlanOf(seed) with { ClockError = 0, StepEvery = 1000 }, script =>
+        {
+            new RetryRun(script).Run();
+            script.SetClocks(0);
+            script.AwaitHealing();
+            foreach (var call in new[] { Increment("late"), Transfer("late"), Push("late"), Take("late") })
+                script.Succeed(script.B, call, age: 1000);
+        });
+    }
 }
