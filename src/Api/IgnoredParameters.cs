@@ -43,7 +43,8 @@ internal static class IgnoredParameters
             ("_/push", _) => name is "prefix" || Safeguards.IsHonored(name, OperationTable.Put),
             ("_/keys", _) => IsOfListing(name) || name is "values",
             ("_/backup", "GET" or "HEAD") => IsOfListing(name) || name is "floor" or "snapshot" or "histories",
-            ("_/watch", _) => name is "prefix" or "values" or "snapshot" or "history" or "skipRenewals" or "lastEventId",
+            ("_/watch", _) =>
+                name is "prefix" or "values" or "snapshot" or "history" or "skipRenewals" or "lastEventId",
             ("_/floor", _) => name is "revision" or "prefix" or "cursor",
             ("_/cluster", "POST") => name is "add" or "remove" or "replace" or "cancel",
             ("_/verify", _) => name is "rate",

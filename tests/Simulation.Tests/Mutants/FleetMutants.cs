@@ -13,6 +13,8 @@ internal static class FleetMutants
             new(typeof(FeedFollower), "NextAsync", "cursor.Advance(page.Start)", "cursor.Advance(0)")),
         Wrong("a sleeper passes a deletion that the feed missed", "ASleeperResyncsIfTheFeedMissedADeletion",
             new(typeof(ChangeFeed), "Append", "erased > from", "erased < 0")),
+        Wrong("a watcher does not notice that a deletion was erased", "ASleeperResyncsIfTheFeedMissedADeletion",
+            new(typeof(FeedFollower), "NextAsync", "if (MayHaveMissed(cursor.Position)) yield break;", "")),
         Wrong("a shared page serves a watcher from before its start", "WatchersThatResumeShareThePages",
             new(typeof(BacklogPages), "Find", "position < node.Value.Since", "position < 0")),
         Wrong("a listing joins a read that has begun", "ListingsShareAReadThatBeginsAfterThem",

@@ -41,7 +41,6 @@ internal static class KnownSeeds
         ["a change that the ids do not reach back to is repeated"] = 52,
         ["the progress of a watermark is taken after the feed was read"] = 50,
         ["a higher promise at a minority is ignored"] = 42,
-        ["a watcher does not notice that a deletion was erased"] = 40,
         ["one node's view forms a cluster"] = 28,
         ["a share term of new keys is used for a key with a row"] = 26,
         ["the next seq of an unresolved term"] = 24,

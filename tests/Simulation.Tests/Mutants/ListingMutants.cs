@@ -71,10 +71,5 @@ internal static class WatchMutants
         {
             Theme = "slow-feed",
         },
-        new("a watcher does not notice that a deletion was erased", 200, new Edit(
-            typeof(FeedFollower), "NextAsync", "if (MayHaveMissed(cursor.Position)) yield break;", ""))
-        {
-            Theme = "erased",
-        },
     ];
 }
