@@ -106,7 +106,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         var fence = doubt.Change.Fence!;
 
         // If the log has a retry of this change, the doubt may be about that attempt, which no fence of ours covers.
-        if (doubt.Unknown.IsForgotten && await IsNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
+        if (doubt.Unknown.IsForgotten && await MayBeNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
         var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = doubt.Change.ToOutcomeLookup(closing);
@@ -156,10 +156,10 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>
     /// Whether the retry log lists this change. The owner may then have treated it as a retry, although this node
-    /// received it as a first attempt (rule R105). False if the log cannot be read in time.
+    /// received it as a first attempt (rule R105). Also true if the log cannot be read in time.
     /// </summary>
-    private async Task<bool> IsNotedAsync(Change change, Deadline deadline) =>
-        await cluster.ReadRetryLogAsync(deadline) is { } log && !log.FirstSentAfter(change).IsNone;
+    private async Task<bool> MayBeNotedAsync(Change change, Deadline deadline) =>
+        await cluster.ReadRetryLogAsync(deadline) is not { } log || !log.FirstSentAfter(change).IsNone;
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
