@@ -60,8 +60,9 @@ public static class OrleansKvEmbedding
     }
 
     /// <summary>
-    /// Protects the silo from wrong clocks. Orleans schedules by the time of day, so after a step back it would detect no failure and activate no grain. And
-    /// a silo whose clock is ahead would take every new silo for dead, because it seems to have started long ago.
+    /// Protects the silo from wrong clocks. Orleans schedules by the time of day, so after a step back it would detect
+    /// no failure and activate no grain. And a silo whose clock is ahead would take every new silo for dead, because it
+    /// seems to have started long ago.
     /// </summary>
     private static void TolerateWrongClocks(IServiceCollection services)
     {

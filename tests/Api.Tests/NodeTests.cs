@@ -14,7 +14,7 @@ public sealed class NodeTests : ApiTest
             + "'configurationEpoch':3,'clearEpoch':2,"
             + "'nodes':[{'node':'A','state':'self','voter':true,'http':'127.0.0.1:3000',"
             + "'lag':0,'caughtUp':true,'keys':5,'diskBytes':4096,'silentSeconds':null,'diskFull':null,"
-            + "'clockOffsetSeconds':null,'gateway':null,'membership':null}],"
+            + "'clockOffsetSeconds':null,'slow':null,'gateway':null,'membership':null}],"
             + "'process':null,'scrub':null,'fill':null,'verification':null,'mode':'orleans','problemCode':null,"
             + "'certificateExpires':null,'expiringAuthority':null,"
             + "'featureLevel':null,'disk':null,'applicationKeys':null,"

@@ -126,8 +126,8 @@ internal static class ShareScenarios
         s.Deliver(new Request.Prepare(keys[0], ClearEpochs.OfSystemKeys, new(999, s.C.Id, 1, 0)), s.A, s.C);
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
         s.Do(s.B, host => host.Store.ChangeAsync(keys[0], put, default).AsTask());
-        Expect(true, s.A.Disk.Content.Read(keys[0])!.Accepted.Counter > 999, "the key was prepared");
         s.Pass(500);
+        Expect(true, s.A.Disk.Content.Read(keys[0])!.Accepted.Counter > 999, "the key was prepared");
         Expect(share, s.B.Host.Cluster.Share, "the share term");
         Expect((s.B.Id, true), Put(s, keys[1], 1), "the write of another key");
     }

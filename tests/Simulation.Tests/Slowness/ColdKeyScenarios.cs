@@ -75,7 +75,11 @@ internal static class ColdKeyScenarios
     {
         script.Put(script.X, 1);
         Evict(script, readTime: 60_000);
-        Expect(true, script.BeginPut(script.X, 2)() is WriteResult.NotApplied, "the put is refused");
+        var timing = script.World.Plan.Timing;
+        var latest = script.World.Now + timing.Operation + (3 * timing.Round);
+        // If the sender gives up on the owner, no other node can read the row to find out what happened.
+        Expect(true, script.BeginPut(script.X, 2)() is WriteResult.NotApplied or WriteResult.Unknown, "the put fails");
+        Expect(true, script.World.Now <= latest, "the put ends in time");
         Expect(true, script.Read(script.X) is ReadResult.Unavailable, "the get is refused");
         script.Put(script.Y, 3);
         Expect("3", script.Get(script.Y), "the hot key");
