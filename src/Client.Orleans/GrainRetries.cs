@@ -31,7 +31,10 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
     /// </summary>
     private StoreCalls Store => field ??= Build(services);
 
-    /// <summary>Adds the filter, and the watch of the gateways, to the services of an Orleans client.</summary>
+    /// <summary>
+    /// Adds the call filter that retries grain calls, and the monitor of the gateways, to the services of an Orleans
+    /// client.
+    /// </summary>
     public static void AddTo(IServiceCollection services)
     {
         services.TryAddSingleton(provider =>

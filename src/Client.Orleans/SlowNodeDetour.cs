@@ -13,7 +13,9 @@ internal sealed class SlowNodeDetour(StoreRoute route, TimeProvider time)
     /// </summary>
     private const int Keys = 256;
 
-    /// <summary>The first grain key to try, far below those that <see cref="OwnerRoutes"/> uses.</summary>
+    /// <summary>
+    /// The first grain key that is tried to reach another gateway, far below those that <see cref="OwnerRoutes"/> uses.
+    /// </summary>
     private const int FirstKey = -2000;
 
     /// <summary>

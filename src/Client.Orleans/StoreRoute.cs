@@ -11,8 +11,8 @@ namespace OrleansKv.Client;
 internal sealed class StoreRoute(TimeProvider time)
 {
     /// <summary>
-    /// The number of grain keys to cycle through. Orleans remembers the gateways of this many grains, and a node has an
-    /// activation for each.
+    /// The number of grain keys to cycle through, since a new key leads to another gateway. Orleans remembers the
+    /// gateways of this many grains, and a node has an activation for each.
     /// </summary>
     private const int Keys = 8192;
 

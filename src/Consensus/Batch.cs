@@ -239,7 +239,7 @@ public sealed class Batch
         // first attempt of that retry, so it must be looked up again (rules R105 and R106).
         if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
 
-        // The time may have stepped while the retry waited here, so its node has to look it up again (rule R148).
+        // The time may have stepped while the retry waited here, so its node has to check its date again (rule R148).
         if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);
 
         // The entry has lost ids that are newer than this retry's first attempt, so a missing id proves nothing.
@@ -352,7 +352,7 @@ public sealed class Batch
     {
         if (before.Applied.Count < _remembered) return (before.Applied.Add(applied), before.Horizon);
         var kept = before.Applied.Replace(applied, out var pushedOut);
-        // A time that was not recorded, or not known, was before the next one that is.
+        // If a dropped id has no known time, the time of the new change is an upper bound for it.
         var dropped = pushedOut.SentBy is 0 or long.MaxValue ? applied.SentBy : pushedOut.SentBy;
         var sinceTime = before.SinceTime == long.MaxValue ? applied.SentBy : before.SinceTime;
         return (kept, new(Math.Max(before.Since, pushedOut.Revision), new(Math.Max(sinceTime, dropped))));

@@ -449,8 +449,9 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Returns the first batch of a term, or an empty one if it would drop ids of a busy key. A replica remembers
-    /// dropped ids only within a term, where it knows that they were chosen (rule R70).
+    /// Returns the first batch of a term, or an empty one if it would drop recent operation ids. A replica remembers
+    /// dropped ids only within a term, where it knows that they were chosen (rule R70). The empty batch gets the
+    /// adopted entry chosen in this term first.
     /// </summary>
     private static Batch KeepingIds(Entry adopted, Batch batch) =>
         batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry) ? Batch.Apply(adopted, []) : batch;

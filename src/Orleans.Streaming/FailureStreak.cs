@@ -54,7 +54,7 @@ internal sealed class FailureStreak(TimeSpan giveUp, TimeSpan secondChance)
 
     /// <summary>
     /// Whether an event is given up without an attempt. A subscriber that hangs takes a response timeout for each
-    /// attempt, so even one for each event could leave it ever further behind.
+    /// attempt, so even a single attempt for each event could leave it ever further behind.
     /// </summary>
     public bool Skips(long sentAt) =>
         _slowInARow >= SlowFailures && _lastFailedAt - WaitingSince(sentAt) >= giveUp.TotalMilliseconds;

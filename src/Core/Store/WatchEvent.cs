@@ -48,8 +48,8 @@ public enum WatchKind
     Idle = 7,
 
     /// <summary>
-    /// Only in a watch of histories: revisions of the key up to this one are not kept, and were not delivered. After a
-    /// resume it may name a revision that you have received: then nothing is missing.
+    /// Only in a watch of histories: the key's history no longer has the revisions up to this one, so they cannot be
+    /// delivered. If you received this revision before a resume, you have missed nothing.
     /// </summary>
     Gap = 8,
 }

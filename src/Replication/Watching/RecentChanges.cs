@@ -7,7 +7,9 @@ internal sealed class RecentChanges(int capacity)
     private long _first;
     private long _next;
 
-    /// <summary>All added changes after this number are here.</summary>
+    /// <summary>
+    /// The change number after which the buffer is complete. Older changes were overwritten or never added.
+    /// </summary>
     public long From { get; private set; }
 
     /// <summary>Clears the buffer; it then starts after a change number.</summary>

@@ -61,8 +61,10 @@ internal sealed class KeySummary(string folder, Guid disk)
     public void Settle() => _saving.Wait();
 #pragma warning restore RS0030
 
-    /// <summary>Saves the file synchronously, at shutdown or after a backup has been loaded.</summary>
-    /// <param name="state">Read before <paramref name="keys"/> is: a commit in between makes the file outdated.</param>
+    /// <summary>
+    /// Writes the summary of the keys to its file synchronously, at shutdown or after a backup has been loaded.
+    /// </summary>
+    /// <param name="state">The state that the file is valid for. Any later commit makes the file outdated.</param>
     public void SaveLast(CommittedState state, LiveKeys keys)
     {
         if (state is { Count: >= MinRows, Level: >= DiskLevels.Summaries } && Encode(state, keys) is { } file)

@@ -29,7 +29,7 @@ internal static class MetaRow
 
     /// <summary>
     /// The format version of the <see cref="Last"/> row when it includes key totals. Older releases read that row
-    /// before the level, and would otherwise mistake the extra bytes for damage.
+    /// before they check the disk's feature level, and would otherwise mistake the extra bytes for damage.
     /// </summary>
     private const byte TotalsVersion = DiskLevels.Totals;
 

@@ -144,7 +144,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
         if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
-        // A node that has not seen the step yet may have taken the mark for a wrong time, and lowered it (rule R151).
+        // If the clocks were set meanwhile, a node that has not noticed may have taken the mark for a wrong time, and
+        // lowered it (rule R151).
         if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - doubt.SentAt))
             fence = fence with { Mark = Change.SentLongAgo };
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
