@@ -63,7 +63,8 @@ public sealed class ReplicaHost : IAsyncDisposable
         Cluster = new(
             _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
         Cluster.Steps.Restore(machine.ClockMemory?.Load());
-        _clockSaver = machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
+        // A folder that may not vote can be another node's, and must stay as it is.
+        _clockSaver = noVote is null && machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
         Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes))
         {
             Budget = new(Cluster, Replica),
