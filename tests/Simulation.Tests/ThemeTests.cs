@@ -62,7 +62,7 @@ public sealed class ThemeTests
     {
         var (replaced, back) = (0, 0);
         Search.OfHosts(world => (replaced, back) = (replaced + world.Operator.Replaced, back + world.Copies.Count))
-            .Run("replaced", usually: 15, inLongRuns: 500);
+            .Run("replaced", usually: 25, inLongRuns: 500);
         Demand(replaced >= 7 && back > 0, $"{replaced} disks were replaced, and {back} of the old ones came back");
     }
 

@@ -49,6 +49,7 @@ internal static class WrongTimeScenarios
     private static void ARestartKeepsAStep(TransactionScript s)
     {
         s.Succeed(s.A, Increment("i"));
+        s.Succeed(s.A, Increment("j")); // if one id too many is dropped, it is still from before the step
         s.StepTo(Minute);
         s.DropIds(1);
         s.Pass(3000);
@@ -171,7 +172,7 @@ internal static class WrongTimeScenarios
     private static void AnUnseenClockMayBeAhead(TransactionScript s)
     {
         s.WriteNextYear();
-        s.StepTo(0);
+        s.Restart(() => s.StepTo(0)); // the replicas lose the dropped ids
         s.C.Crash();
         s.AwaitHealing();
         Expect(Forgotten, s.Send(s.B, Increment("i"), age: 3000), "the retry that heals the key");

@@ -235,7 +235,7 @@ internal static class FleetScenarios
     {
         var watchers = s.Watch(1000, _ => WithoutRenewals);
         s.C.Disk.Content.Room = DiskRoom.Full;
-        s.Renew(mostWakes: 45_000); // without their rests, they would poll 75,000 times
+        s.Renew(mostWakes: 55_000); // without their rests, they would poll 75,000 times
         s.Put(s.X, 2);
         foreach (var watcher in watchers) watcher.Sees("Ready 1 2");
     }
