@@ -92,5 +92,5 @@ internal static class ClockMutants
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>
-        new($"steps: {name}", 1, edit) { Check = typeof(WrongTimeScenarios).FullName!, Theme = scenario };
+        new($"steps: {name}", 10, edit) { Check = typeof(WrongTimeScenarios).FullName!, Theme = scenario };
 }

@@ -21,6 +21,23 @@ internal static class FloorMutants
             new(typeof(Batch), "RaiseTombstone", "!Entry.IsTombstone", "floor < 0")),
         Wrong("a raised floor drops the ids of a tombstone", "ARaisedFloorKeepsIds",
             new(typeof(Batch), "RaiseTombstone", "{ Revision = floor }", "{ Revision = floor, Applied = [] }")),
+        new("a clear reads the epochs before it raises the floor", 1,
+            new Edit(
+                typeof(Clearing), "RunAsync",
+                "revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);",
+                "new Request.AskEpoch();"),
+            new Edit(
+                typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
+                """
+                ask = new Request.RaiseFloor(revisionFloor);
+                if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is null)
+                    return new WriteResult.NotApplied("No majority of the replicas answered in time.");
+                var installed = await RetryAsync(
+                """))
+        {
+            Check = typeof(TransactionScenarios).FullName!,
+            Theme = "AClearWithAFloorSharesItsEpochWithAnother",
+        },
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

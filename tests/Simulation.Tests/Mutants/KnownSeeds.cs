@@ -25,7 +25,6 @@ internal static class KnownSeeds
         ["a newer epoch is answered but not stored"] = 190,
         ["the own replica does not promise a whole share"] = 164,
         ["two proposers resume one parked term"] = 135,
-        ["a clear reads the epochs before it raises the floor"] = 125,
         ["answers of a start count before it is stored"] = 114,
         ["a row is read before its key is claimed"] = 112,
         ["steps: none is noticed among random retries"] = 6,

@@ -96,22 +96,6 @@ internal static class ReplicationMutants
         new("a reader's clock expires a value by itself", 200, new Edit(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
-        new("a clear reads the epochs before it raises the floor", 1000,
-            new Edit(
-                typeof(Clearing), "RunAsync",
-                "revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);",
-                "new Request.AskEpoch();"),
-            new Edit(
-                typeof(Clearing), "RunAsync", "var installed = await RetryAsync(",
-                """
-                ask = new Request.RaiseFloor(revisionFloor);
-                if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is null)
-                    return new WriteResult.NotApplied("No majority of the replicas answered in time.");
-                var installed = await RetryAsync(
-                """))
-        {
-            Theme = "floors",
-        },
         new("a promise reports the floor only for an absent key", 200, new Edit(
             typeof(Acceptor), "OnPrepare", "Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision)",
             "row?.Entry?.Revision ?? state.Floor.Revision"))

@@ -245,6 +245,7 @@ internal static class WrongTimeScenarios
     private static void LeasesAndLocksEndAfterAStepBack(TransactionScript s)
     {
         s.Lock(s.Open(), s.Y);
+        s.Pass(50); // every replica stores the lock before the step
         s.StepTo(-Hour);
         Key[] leases = [.. Enumerable.Range(0, 12).Select(i => Key.From($"lease/{i}"))];
         foreach (var key in leases) s.Put(key, 1, ttl: 1000);

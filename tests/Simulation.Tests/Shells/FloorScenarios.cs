@@ -15,7 +15,7 @@ internal static class FloorScenarios
     [
         ARaisedFloorEndsTheShareTermOfAnAbsentNode, ARaisedFloorLiftsTombstonesAndKeepsValues,
         ARaisedFloorWaitsForALock, ARaisedFloorKeepsIds, ARaisedFloorReachesEveryPage, ARaisedFloorFollowsANode,
-        ARaisedFloorLiftsItsPrefix,
+        ARaisedFloorLiftsItsPrefix, AClearWithAFloorSharesItsEpochWithAnother,
     ];
 
     private static void Raise(TransactionScript s, string prefix = "")
@@ -32,6 +32,22 @@ internal static class FloorScenarios
 
     private static void ExpectAbove(TransactionScript s, Key key) =>
         Expect(true, s.Put(key, 9) > Floor, $"{key} begins above the floor");
+
+    /// <summary>
+    /// B clears while A still waits for its first answers, so both clears end in the same epoch. A's floor must hold
+    /// for the keys that are written in between (rule R42).
+    /// </summary>
+    private static void AClearWithAFloorSharesItsEpochWithAnother(TransactionScript s)
+    {
+        s.World.DelaysReply = request => request is PeerRequest.Protocol ? 150 : 0;
+        var withFloor = s.Begin(s.A, host => host.Store.ClearAsync(Floor, default).AsTask());
+        s.Pass(20);
+        s.World.DelaysReply = null;
+        var plain = s.Do(s.B, host => host.Store.ClearAsync(0, default).AsTask());
+        var revision = s.Put(s.X, 1);
+        Expect(plain, withFloor(), "the epoch after the clear with the floor");
+        Expect(true, revision > Floor, "a key of that epoch begins above the floor");
+    }
 
     /// <returns>New keys of A's share.</returns>
     private static Key[] RaiseWithoutA(TransactionScript s, Func<bool> isBack)

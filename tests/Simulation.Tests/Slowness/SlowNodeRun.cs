@@ -166,8 +166,10 @@ internal sealed class SlowNodeRun
             Demand("a get", async host =>
                 await host.Store.GetAsync(key, Consistency.Linearizable, default) is ReadResult.Found);
         }
+        var listedAt = _world.Now;
         Demand("a listing", async host =>
             (await host.Store.ListAsync(new(_script.X.Text, null, 1), default)).Keys.Count == 1);
+        Expect(true, _world.Now - listedAt < _world.Plan.Timing.Hedge, "the listing needs no hedged request");
         var began = _world.Now;
         var result = _script.Transact(node, _ => Task.FromResult<int[]>([1, 2]))();
         DemandInTime("a transaction", result is WriteResult.Committed, began);
