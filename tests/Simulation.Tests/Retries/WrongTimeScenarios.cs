@@ -133,6 +133,7 @@ internal static class WrongTimeScenarios
         s.Restart(() => s.StepTo(0));
         s.Pass(Minute);
         Expect(Forgotten, s.Send(s.B, Increment("early"), age: 100), "a retry before the wait has passed");
+        Expect(true, s.Chosen(Counter).SinceTime > s.World.LatestClock, "the key keeps its time until then");
         s.AwaitHealing();
         s.Succeed(s.B, Increment("i"), age: 100);
         s.Succeed(s.B, Transfer("t"), age: 100);
