@@ -185,8 +185,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     public async Task StartAsync()
     {
         await _server.StartAsync();
-        _links.Start(link => CatchUp.Follow(link, _machine, _stop.Token));
-        _running = _background.RunAsync(() => _health.HasMajority, _machine);
+        _links.Start(link => CatchUp.Follow(link, _machine.RunInBackground, _stop.Token));
+        _running = _background.RunAsync(() => _health.HasMajority, _machine.RunInBackground);
         if (_clockSaver is not null) _running = Task.WhenAll(_running, _clockSaver.RunAsync(_stop.Token));
         _voters.Start();
     }

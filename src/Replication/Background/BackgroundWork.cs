@@ -109,8 +109,8 @@ internal sealed class BackgroundWork
     }
 
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
-    public Task RunAsync(Func<bool> hasMajority, INodeEnvironment machine) => Task.WhenAll(
-        machine.RunInBackground(RunDiskLoopsAsync), _sharePreparer.RunAsync(_stop), Driver.RunAsync(_stop),
+    public Task RunAsync(Func<bool> hasMajority, Func<Func<Task>, Task> runInBackground) => Task.WhenAll(
+        runInBackground(RunDiskLoopsAsync), _sharePreparer.RunAsync(_stop), Driver.RunAsync(_stop),
         _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority), TickAsync(),
         CheckTimesAsync(), SlowNodes.RunAsync(_stop), Verifier.RunAsync());
 

@@ -75,12 +75,12 @@ internal sealed class CatchUpService(
     public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
 
     /// <summary>Catches up from a peer until its link is closed.</summary>
-    public void Follow(PeerLink link, INodeEnvironment machine, CancellationToken cancellation)
+    public void Follow(PeerLink link, Func<Func<Task>, Task> runInBackground, CancellationToken cancellation)
     {
         lock (_running)
         {
             _running.RemoveAll(running => running.IsCompletedSuccessfully);
-            _running.Add(machine.RunInBackground(() => RunAsync(link, cancellation)));
+            _running.Add(runInBackground(() => RunAsync(link, cancellation)));
         }
     }
 

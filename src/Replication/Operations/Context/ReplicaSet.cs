@@ -3,7 +3,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.SlowNodes;
 
 namespace OrleansKv.Replication.Operations.Context;
 
@@ -37,7 +36,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
 
     internal IReplicaLinks Listed => listed;
 
-    /// <summary>The latest verdict of the <see cref="SlowNodeDetector"/>.</summary>
+    /// <summary>The latest verdict of the <c>SlowNodeDetector</c>.</summary>
     internal SlowVerdict Verdict
     {
         get => _verdict;

@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Peers;
 
-namespace OrleansKv.Replication.SlowNodes;
+namespace OrleansKv.Replication.Peers;
 
 /// <summary>
 /// Which voters should own no keys although they answer (rule R157). It is a function of their reports alone, so nodes
