@@ -129,7 +129,8 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
             var period = services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod;
             Assert.Equal(GatewayAddresses.RefreshPeriod, period);
             var first = await list.GetGateways();
-            Assert.Equal(gateways, (await list.GetGateways()).Select(gateway => gateway.Authority));
+            await Poll.UntilAsync("later lists have every gateway that does not hang", async () =>
+                !gateways.Skip(1).Except((await list.GetGateways()).Select(gateway => gateway.Authority)).Any());
             return [.. first.Select(gateway => gateway.Authority)];
         }
     }
