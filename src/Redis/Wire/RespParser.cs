@@ -59,7 +59,9 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
     public void Refuse(CommandException why)
     {
         if (_arguments is [{ Length: <= RedisLimits.NameBytes } name, ..]) _refusedName = name;
-        (_refusal, _arguments, _size) = (_refusal ?? why, [], 0);
+        _refusal ??= why;
+        _arguments = [];
+        _size = 0;
     }
 
     /// <param name="input">Is advanced past what was consumed, also if no request is complete.</param>
@@ -100,7 +102,9 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
             if ((_bulk == NoBulk && !TryReadLength(ref reader)) || !TryReadBulk(ref reader))
                 return false;
         request = new([.. _arguments], _size, _refusal, RefusedName: _refusedName);
-        (_refusal, _refusedName, _size) = (null, null, 0);
+        _refusal = null;
+        _refusedName = null;
+        _size = 0;
         if (_arguments.Count > AnonymousArguments) _arguments = [];
         else _arguments.Clear();
         return true;
