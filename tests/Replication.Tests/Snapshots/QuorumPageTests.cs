@@ -122,9 +122,21 @@ public sealed class QuorumPageTests
         string Text() => string.Concat(random.GetItems(letters, random.Next(1, 4)));
     }
 
+    [Fact]
+    public async Task A_count_of_all_keys_hashes_one_page_before_it_asks_for_the_totals()
+    {
+        const int Keys = Limits.PageKeys + 5;
+        foreach (var link in _bench.Links) link.Store.PutAll(Samples.Keys(Keys), 1, "x");
+        Assert.Equal(Keys, (await _lister.RunAsync(new("", null, 1) { Mode = ListMode.Count }, default)).Count);
+        Assert.Collection(
+            _bench.Links[0].Requests,
+            first => Assert.Equal(Limits.PageKeys, Assert.IsType<PeerRequest.Count>(first).Values),
+            second => Assert.IsType<PeerRequest.Census>(second));
+    }
+
     /// <summary>A key that is read by itself counts.</summary>
     [Theory, Tier(2)]
-    [InlineData(false, 2)]
+    [InlineData(false, 3)]
     [InlineData(true, 8)]
     public async Task A_count_names_keys_only_where_the_replicas_differ(bool differs, int mostScans)
     {

@@ -121,8 +121,11 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
         public long Count { get; set; }
 
-        /// <summary>Keys that the next digest of a count may cover.</summary>
-        public int Digested { get; set; } = PeerRequest.Count.MaxValues;
+        /// <summary>
+        /// The number of keys that the next digest of a count may cover. A count begins with one page, because the
+        /// replicas' running totals may then spare it the rest. A count that continues from a cursor cannot use them.
+        /// </summary>
+        public int Digested { get; set; } = query.After is null ? Limits.PageKeys : PeerRequest.Count.MaxValues;
 
         /// <summary>How many single keys may be read concurrently.</summary>
         public int Reads { get; private set; } = ParallelLarge;
