@@ -38,7 +38,10 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
             var put = spans.All.LastOrDefault(span => span.DisplayName == "set");
             all = [.. spans.All.Where(span => span.TraceId == put?.TraceId)];
             if (Commits().Length == 3 && IsWhole(all)) return true;
-            await services.GetRequiredService<IKeyValueClient>().SetAsync(key = Cluster.NewKey(Cluster.Nodes[1].Id), 1);
+            key = Cluster.NewKey(Cluster.Nodes[1].Id);
+            var client = services.GetRequiredService<IKeyValueClient>();
+            await client.SetAsync(key, 1);
+            await client.SetAsync(key, 2); // the first change had no grain
             return false;
         }, state: () => string.Join(", ", all.Select(span => $"{span.DisplayName} {NodeOf(span)}")));
         var roots = spans.All.Where(span => span.ParentSpanId == default && span.Source.Name != HttpClientSource);
@@ -84,8 +87,8 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
             .AddSource(OrleansKvDiagnostics.ActivitySourceName).AddInMemoryExporter(spans).Build();
 
-        await Cluster.Store.Client.SetAsync(key, 1);
         await Cluster.Client.GetGrain<IKeyGrain>(key).IncrementAsync();
+        await Cluster.Store.Client.SetAsync(key, 1);
 
         foreach (var call in new[] { "set", "increment" })
             await Poll.UntilAsync($"the trace of the {call} is whole", () => spans.All.Any(span =>

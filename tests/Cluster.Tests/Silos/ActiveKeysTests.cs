@@ -18,23 +18,37 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     {
         var keys = Enumerable.Range(0, Many).Select(_ => Cluster.NewKey()).ToArray();
         var revisions = new ConcurrentDictionary<string, long>();
-        foreach (var (turn, text) in new[] { "first", "second", "third" }.Index())
+        foreach (var (turn, text) in new[] { "first", "second" }.Index())
             await Parallel.ForEachAsync(keys, Eight, async (key, _) =>
             {
-                var known = revisions.TryGetValue(key, out var at) ? Condition.At(at) : Condition.Absent;
-                var result = await Cluster.Nodes[turn].SetAsync(key, text, known);
-                revisions[key] = Assert.IsType<WriteResult.Committed>(result).Revision;
+                // The second change of a turn activates the grain.
+                for (var change = 0; change < 2; change++)
+                {
+                    var known = revisions.TryGetValue(key, out var at) ? Condition.At(at) : Condition.Absent;
+                    var result = await Cluster.Nodes[turn].SetAsync(key, text, known);
+                    revisions[key] = Assert.IsType<WriteResult.Committed>(result).Revision;
+                }
             });
-        foreach (var key in keys.Take(50)) Assert.Equal("third", await Cluster.Nodes[0].TextAsync(key));
+        foreach (var key in keys.Take(50)) Assert.Equal("second", await Cluster.Nodes[0].TextAsync(key));
         await Poll.UntilAsync("the grains above the bound are gone", AreFew);
         Assert.All(Cluster.Nodes, node => Assert.InRange(node.Host.Proposers.Cache.Grains, 1, SiloCluster.MostActive));
+    }
+
+    [Fact]
+    public async Task A_key_gets_its_grain_with_its_second_change()
+    {
+        var key = Cluster.NewKey();
+        await Cluster.Store.Client.SetStringAsync(key, "first");
+        Assert.Empty(await Cluster.ActivationsAsync(key));
+        await Cluster.Store.Client.SetStringAsync(key, "second");
+        Assert.Equal([Cluster.Owner(key)], await Cluster.ActivationsAsync(key));
     }
 
     [Fact]
     public async Task Transactions_activate_no_grain_and_one_that_is_active_sees_their_writes()
     {
         var (idle, active, client) = (Cluster.NewKey(), Cluster.NewKey(), Cluster.Store.Client);
-        await client.SetStringAsync(active, "0");
+        await Cluster.Nodes[0].SetThroughGrainAsync(active, "0");
         var both = new Transaction().Then(new BatchOperation.Increment(idle), new BatchOperation.Increment(active));
         for (var i = 0; i < 5; i++) await client.TransactAsync(both);
         Assert.Empty(await Cluster.ActivationsAsync(idle));
@@ -54,7 +68,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     private async Task<bool> IsClaimedAfterEvictionAsync(SiloNode owner)
     {
         var key = Cluster.NewKey(owner.Id);
-        await owner.SetAsync(key, "before");
+        await Cluster.Client.GetGrain<IKeyGrain>(key).SetAsync("before");
         var before = await StoredAsync(owner, key, Ballot.None);
         for (var others = 0; (await Cluster.ActivationsAsync(key)).Count > 0; others++)
         {

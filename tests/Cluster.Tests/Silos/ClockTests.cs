@@ -17,7 +17,7 @@ public sealed class ClockTests(SiloCluster cluster) : SiloTest(cluster)
         try
         {
             var key = Cluster.NewKey(node.Id);
-            Assert.IsType<WriteResult.Committed>(await node.SetAsync(key, "value"));
+            Assert.IsType<WriteResult.Committed>(await node.SetThroughGrainAsync(key, "value"));
             Assert.Equal([node], await Cluster.ActivationsAsync(key));
             Assert.Equal("value", await Cluster.Client.GetGrain<IKeyGrain>(key).GetTextAsync());
         }

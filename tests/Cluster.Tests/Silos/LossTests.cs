@@ -89,14 +89,14 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     {
         var (lost, b, c) = (Cluster.Nodes[2], Cluster.Nodes[0], Cluster.Nodes[1]);
         var keys = Enumerable.Range(0, 24).Select(_ => Cluster.NewKey()).ToArray();
-        foreach (var key in keys) await b.SetAsync(key, "before");
+        foreach (var key in keys) await b.SetThroughGrainAsync(key, "before");
 
         await Cluster.KillAsync(lost);
         await Task.WhenAll(b.SeesAsync(b.Id, c.Id), c.SeesAsync(b.Id, c.Id));
 
         foreach (var key in keys)
         {
-            await c.SetAsync(key, "after");
+            await c.SetThroughGrainAsync(key, "after");
             var now = Assert.Single(await Cluster.ActivationsAsync(key));
             if (Cluster.Owner(key) != lost) Assert.Equal(Cluster.Owner(key), now);
             Assert.Equal(b.OwnerOf(key), now.Id);

@@ -45,7 +45,7 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
             foreach (var owner in Cluster.Nodes)
             {
                 var key = Cluster.NewKey(owner.Id);
-                await asked.SetAsync(key, "value");
+                await asked.SetThroughGrainAsync(key, "value");
                 Assert.Equal([owner], await Cluster.ActivationsAsync(key));
             }
     }
@@ -67,7 +67,7 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
         var (owner, caller) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         var key = Cluster.NewKey(owner.Id);
         caller.View.Hide(owner.Id, caller.Id);
-        var first = Assert.IsType<WriteResult.Committed>(await caller.SetAsync(key, "value")).Revision;
+        var first = Assert.IsType<WriteResult.Committed>(await caller.SetThroughGrainAsync(key, "value")).Revision;
         await Poll.UntilAsync("it is gone", async () => await Cluster.ActivationsAsync(key) is []);
 
         caller.View.Hide();

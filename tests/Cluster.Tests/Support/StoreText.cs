@@ -14,6 +14,13 @@ internal static class StoreText
         this SiloNode node, string key, string value, Condition condition = default) =>
         node.ChangeAsync(key, Change.Set(NewId(), Of(value), condition));
 
+    /// <summary>Sets a key twice, because the first change of an idle key activates no grain.</summary>
+    public static async Task<WriteResult> SetThroughGrainAsync(this SiloNode node, string key, string value)
+    {
+        await node.SetAsync(key, value);
+        return await node.SetAsync(key, value);
+    }
+
     public static Task<WriteResult> DeleteAsync(this SiloNode node, string key) =>
         node.ChangeAsync(key, Change.Delete(NewId()));
 

@@ -21,6 +21,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         _cluster = await HostCluster.FormedAsync("A", "B", "C");
         _cluster["A"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
         _cluster["B"].Proposers.Attach(_grains);
+        _cluster["B"].Proposers.Cache.Attach(K, new Activation());
         _cluster["C"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
         _direct = new(K, _cluster["B"].Cluster, _cluster["B"].Replica);
     }

@@ -27,6 +27,7 @@ public sealed class NodeStoreTests
         var (a, grains) = (cluster["A"], new FakeGrains(owner));
         a.Proposers.Attach(new FakeGrains(owner));
         cluster[owner].Proposers.Attach(grains);
+        cluster[owner].Proposers.Cache.Attach(K, new Activation());
         var change = Set(a);
         var changing = ChangeAsync(a, change);
         var call = await grains.First.Task.Soon();
@@ -55,9 +56,10 @@ public sealed class NodeStoreTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var (a, grains) = (cluster["A"], new FakeGrains("A") { LosesCalls = true });
         a.Proposers.Attach(grains);
+        var activeKey = a.Proposers.Cache.Attach(K, new Activation());
         var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
         Assert.Equal(1, Assert.IsType<WriteResult.Committed>(committed).Number);
-        a.Proposers.Cache.Attach(K, new Activation()).Propose(await grains.First.Task);
+        activeKey.Propose(await grains.First.Task);
         Assert.Equal(0, a.Cluster.Waiting.Count);
         Assert.Equal("1", await cluster.GetAsync("A", K.Text));
     }
@@ -198,5 +200,6 @@ public sealed class NodeStoreTests
     {
         cluster["A"].Proposers.Attach(atA);
         cluster["B"].Proposers.Attach(atB);
+        cluster["B"].Proposers.Cache.Attach(K, new Activation());
     }
 }

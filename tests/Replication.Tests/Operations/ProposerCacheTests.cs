@@ -100,6 +100,20 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.False(grain.IsEvicted);
     }
 
+    [Fact]
+    public async Task Only_the_second_change_of_an_idle_key_calls_its_grain_and_it_finds_the_term_of_the_first()
+    {
+        var grains = new FakeGrains("A") { Works = true };
+        _proposers.Attach(grains);
+        for (var i = 0; i < 100; i++) await SetAsync($"k{i}", "first");
+        Assert.Equal(0, grains.Proposals);
+
+        _bench.Forget();
+        Assert.Equal(new WriteResult.Committed(2, false), (await SetAsync("k99", "second")).Result);
+        Assert.Equal(1, grains.Proposals);
+        Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
+    }
+
     [Theory]
     [InlineData(false, 0, 0)]
     [InlineData(true, 2, 4)]

@@ -1,5 +1,6 @@
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.SlowNodes;
 using OrleansKv.Simulation.Slowness;
@@ -28,6 +29,8 @@ internal static class SlownessMutants
             new(typeof(SlowNodeDetector), "Sample", "Recovering = FindRecovering(),", "")),
         Cold("the writer reads a cold row itself", "EveryRequestFetchesItsRowFirst",
             new(typeof(ColdRequests), "MustWait", "|| isCold(request, work)", "")),
+        Cold("a proposer reads a cold row on its caller's thread", "EveryRequestFetchesItsRowFirst",
+            new(typeof(LocalProposers), "RunAsync", "rows.IsCold(key)", "false")),
         Cold("a request overtakes one of its key that waits for the row", "AnAcceptFollowsOneThatWaits",
             new(typeof(ColdRequests), "MustWait", "_deferred.ContainsKey(request.Key) ||", "")),
     ];

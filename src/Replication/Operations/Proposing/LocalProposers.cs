@@ -5,9 +5,9 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Takes an operation to the key's proposer on this node: through the key's grain while the silo is up, otherwise
-/// directly. If the grain does not begin a call in time, this node takes the call back, so a silo that fails costs no
-/// outcome.
+/// Takes an operation to the key's proposer on this node: through the key's grain if the key is in use and the silo is
+/// up, otherwise directly. If the grain does not begin a call in time, this node takes the call back, so a silo that
+/// fails costs no outcome.
 /// </summary>
 public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
 {
@@ -63,18 +63,20 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     {
         // The cluster's own keys use no grain: they include the membership table, on which the silo depends.
         var grains = key.IsVital ? null : _grains;
-        // An activation would cost more than such an operation, and evict a key that is in use.
+
+        // A one-off operation is no sign that the key is in use, so it leaves nothing in the cache.
         var isOneOff = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
-        // A lock activates no grain either, but its entry stays for the release and for the next transaction.
-        var isLock = call.Step is LockStep.Take;
-        var keeps = grains is null ? !isOneOff : isLock && cache.FindActive(key) is null;
-        var activeKey = cache.Rent(key, keeps);
+
+        // An activation costs more than a write, and evicts another grain. So the first change of an idle key only
+        // leaves its proposer in the cache, and the change that finds it there activates the grain. A lock never does.
+        var activates = !isOneOff && call.Step is not LockStep.Take && cache.Contains(key);
+        var isKeptByGrain = grains is not null && (activates || cache.FindActive(key) is not null);
+        var activeKey = cache.Rent(key, keeps: !isOneOff && !isKeptByGrain);
         try
         {
             if (!isOneOff) activeKey.MarkUsed();
-            if (grains is null || ((isOneOff || isLock) && activeKey.Grain is null))
-                _ = activeKey.Proposer.Submit(call);
-            else Send(grains, activeKey, call);
+            if (grains is not null && (activates || activeKey.Grain is not null)) Send(grains, activeKey, call);
+            else _ = activeKey.Proposer.Submit(call);
             return await call.Task.OffScheduler();
         }
         finally

@@ -5,8 +5,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// The keys that are in use at this node, each with its one proposer. With a silo, an entry is kept by the activation
-/// of the key's grain, and evicting the entry deactivates the grain. An evicted proposer parks its term (rule R12).
+/// The keys that are in use at this node, each with its one proposer. Once a key has a grain, the activation keeps its
+/// entry, and evicting the entry deactivates the grain. An evicted proposer parks its term (rule R12).
 /// </summary>
 /// <remarks>
 /// The policy is a variant of 2Q. A key that is written enters a short FIFO queue. It is promoted to the main queue if
@@ -21,8 +21,7 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     public const int EntryBytes = 14 * 1024;
 
     /// <summary>
-    /// The most keys in the FIFO queue. It is short because every garbage collection copies the new grains: 256 would
-    /// add a tenth to the cost of a put of a cold key.
+    /// The most keys in the FIFO queue. It is short because every garbage collection copies the new entries.
     /// </summary>
     private readonly int _maxNewcomers = (int)Math.Clamp(capacity / EntryBytes / 16, 1, 64);
 
