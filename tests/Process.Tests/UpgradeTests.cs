@@ -16,15 +16,19 @@ public sealed class UpgradeTests(ITestOutputHelper output)
 
     private static readonly ReleasedProgram Today = ReleasedProgram.Today;
 
-    [LongFact]
-    public async Task A_rolling_upgrade_from_0_6_and_the_way_back_lose_nothing()
+    /// <summary>All nodes run today's version before the first one goes back, on the same data folder.</summary>
+    [Theory, Tier(3)]
+    [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
+    public async Task A_rolling_upgrade_and_the_way_back_lose_nothing(string commit)
     {
-        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level5);
+        var released = await ReleasedProgram.BuildAsync(commit);
         await using var cluster = new LocalCluster(membership: "quorum");
         foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
         var (load, mixed, time) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1), Stopwatch.StartNew());
         using var clients = new SteadyClients(cluster.Nodes);
+        var retrying = new RetryingClients(cluster.Nodes);
+        var pairs = new PairedCounters(cluster.Nodes);
         await load.GoOnAsync(writes: 200);
 
         foreach (var program in new[] { Today, released })
@@ -36,6 +40,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
         await load.GoOnAsync(writes: 200);
         await Task.WhenAll(load.StopAsync(), mixed.StopAsync(), clients.StopAsync());
+        await Task.WhenAll(retrying.StopAndVerifyAsync(), pairs.StopAndVerifyAsync());
         await load.VerifyAsync(cluster.Nodes);
         var violations = mixed.Recorder.Keys.Where(key => !Linearizability.Holds(mixed.Recorder.Of(key))).ToArray();
         output.WriteLine(
@@ -47,11 +52,12 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Assert.Empty(clients.Failures);
     }
 
-    /// <summary>The empty disks of 0.6 begin at level 1, and that of today's node at level 5.</summary>
-    [LongFact]
-    public async Task A_new_cluster_forms_of_both_releases_and_0_6_opens_the_new_disk()
+    /// <summary>The empty disks of 0.6 begin at level 1, and those of later releases at level 5.</summary>
+    [Theory, Tier(3)]
+    [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
+    public async Task A_new_cluster_forms_of_both_releases_and_the_older_one_opens_the_new_disk(string commit)
     {
-        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level5);
+        var released = await ReleasedProgram.BuildAsync(commit);
         await using var cluster = new LocalCluster(membership: "quorum");
         cluster.B.Program = cluster.C.Program = released.Node;
         await cluster.StartAsync();
@@ -64,7 +70,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
 
     [Theory, Tier(3)]
     [InlineData(ReleasedProgram.Level1), InlineData(ReleasedProgram.Level2), InlineData(ReleasedProgram.Level3)]
-    [InlineData(ReleasedProgram.Level4), InlineData(ReleasedProgram.Level5)]
+    [InlineData(ReleasedProgram.Level4), InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
     public async Task Kv_upgrades_a_release_whose_clients_and_backups_keep_working(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -75,7 +81,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, "up --detach");
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
-            await (commit == ReleasedProgram.Level5 ? RollAsync(cluster) : RestartAllAsync(home));
+            var canRoll = commit is ReleasedProgram.Level5 or ReleasedProgram.Release07;
+            await (canRoll ? RollAsync(cluster) : RestartAllAsync(home));
             Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));

@@ -12,6 +12,9 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         Sqlite = "3b0a229", Level1 = "b1d9c69", Level2 = "f25ee63f", Level3 = "4df91d9d", Level4 = "39e99fdf",
         Level5 = "048ced1d";
 
+    /// <summary>The commit of 0.7, which has the same feature level as 0.6.</summary>
+    public const string Release07 = "4918ab9e";
+
     private static readonly TimeSpan LongestBuild = TimeSpan.FromMinutes(15);
 
     private static readonly string[] Projects = ["src/Silo", "src/Cli", "samples/HttpClient", "samples/OrleansClient"];
@@ -79,6 +82,9 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         // A clone of its own: a work tree would stay registered in the repository when obj is deleted.
         await RunAsync("git", "clone", "--quiet", "--no-checkout", Repository.Root, sources);
         await RunAsync("git", "-C", sources, "checkout", "--quiet", commit);
+        // Releases after 0.6 have no sample of the HTTP client, so the sample of 0.6 is built against their client.
+        if (!Directory.Exists(Path.Combine(sources, "samples/HttpClient")))
+            await RunAsync("git", "-C", sources, "checkout", "--quiet", Level5, "--", "samples/HttpClient");
         var solution = Path.Combine(sources, "released.slnx");
         var projects = Projects.Select(project => $"<Project Path='{project}/{Path.GetFileName(project)}.csproj' />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
