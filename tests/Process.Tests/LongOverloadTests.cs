@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>
-/// The default limits against as much as a machine can send: a node stays below one and a half times its memory at rest
+/// High limits against as much as a machine can send: a node stays below one and a half times its memory at rest
 /// plus the budgets of docs/operations.md, and all health checks are answered.
 /// </summary>
 [Collection(WholeMachineCollection.Name)]
@@ -16,7 +16,8 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     [LongFact]
     public async Task A_thousand_watchers_that_never_read()
     {
-        var node = await InContainerAsync(heap: 448 * MiB);
+        // The watchers fill the limit, so room for as many new ones shows that the node has disconnected them all.
+        var node = await InContainerAsync(heap: 448 * MiB, limits: new { maxWatchers = 1000 });
         await Attack.StoreLargeValuesAsync(node, count: 50);
         await using var memory = await MemoryWatch.StartAsync(node);
         var stalled = await Attack.ManyAsync(1000, () => RudeClient.WatchAsync(node.Http));
@@ -30,7 +31,10 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     [LongFact]
     public async Task Ten_thousand_idle_connections()
     {
-        var node = (await WholeAsync(shared)).A;
+        // Exceeding the default limit would take more open files than many machines allow.
+        var cluster = NewCluster(limits: new { maxConnections = 10_000 });
+        await cluster.StartAsync();
+        var node = cluster.A;
         await using var memory = await MemoryWatch.StartAsync(node);
         var idle = await Attack.ManyAsync(10_500, () => RudeClient.StartAsync(node.Http, ""));
         await memory.HoldAsync(TimeSpan.FromSeconds(10));
@@ -73,9 +77,9 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     }
 
     /// <summary>Without a limit, the caches and the uncollected large values depend on the machine.</summary>
-    private async Task<Node> InContainerAsync(long heap)
+    private async Task<Node> InContainerAsync(long heap, object? limits = null)
     {
-        var cluster = NewCluster();
+        var cluster = NewCluster(limits: limits);
         cluster.A.Environment["DOTNET_GCHeapHardLimit"] = $"{heap:X}";
         await cluster.StartAsync();
         return cluster.A;

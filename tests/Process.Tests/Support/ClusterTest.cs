@@ -23,9 +23,11 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     /// <param name="hasSilos">False: the cluster file has no membership.</param>
     /// <param name="membership">By default a SQLite file of the cluster.</param>
     /// <param name="timing">Null: the product's own deadlines.</param>
-    protected LocalCluster NewCluster(bool hasSilos = true, object? membership = null, object? timing = null)
+    /// <param name="limits">Null: the default limits.</param>
+    protected LocalCluster NewCluster(
+        bool hasSilos = true, object? membership = null, object? timing = null, object? limits = null)
     {
-        var cluster = new LocalCluster(timing: timing, hasSilos: hasSilos, membership: membership);
+        var cluster = new LocalCluster(timing: timing, limits: limits, hasSilos: hasSilos, membership: membership);
         _own.Add(cluster);
         return cluster;
     }
