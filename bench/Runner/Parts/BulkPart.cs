@@ -1,4 +1,5 @@
 using OrleansKv.Load;
+using OrleansKv.Runner.Measuring;
 using OrleansKv.Runner.Report;
 using OrleansKv.Runner.Systems;
 
@@ -48,8 +49,9 @@ internal static class BulkPart
 internal sealed class BulkFigures
 {
     public const string Import = "import, s";
-    public const string Range = "a range of 1,000 keys with values, ms";
-    public const string Count = "count, s";
+    public const string Range = "a warm range of 1,000 keys with values, ms";
+    public const string FirstCount = "first count, s";
+    public const string WarmCount = "warm count, ms";
     public const string Export = "export, s";
     public const string Backup = "backup, s";
     public const string Loading = "restore: loading the folders, s";
@@ -57,7 +59,6 @@ internal sealed class BulkFigures
 
     private const int Clients = 64;
     private const int OtherKeys = 1000;
-    private const int Ranges = 21;
 
     private readonly OrderedDictionary<string, List<double>> _all = [];
 
@@ -83,13 +84,10 @@ internal sealed class BulkFigures
     public static Generator PutsOf(Cluster cluster) =>
         new(new(cluster.Nodes, cluster.Protocol), Workload.Puts(OtherKeys));
 
+    /// <summary>Adds the median milliseconds of a read after a warm-up.</summary>
     /// <param name="read">Gets the number of the request.</param>
-    public async Task AddRangeAsync(Func<int, Task> read)
-    {
-        var taken = new List<double>();
-        for (var i = 0; i < Ranges; i++) taken.Add(1000 * await SecondsAsync(() => read(i)));
-        Add(Range, taken.Order().ElementAt(Ranges / 2));
-    }
+    public async Task AddWarmAsync(string name, Options options, Func<int, Task> read) =>
+        Add(name, await WarmCalls.MedianMillisecondsAsync(options.Seconds, read));
 
     /// <summary>Clients write other keys: alone, during backups that follow each other, and alone again.</summary>
     public async Task AddClientsAsync(Cluster cluster, Options options, Func<Task> backUp)

@@ -23,13 +23,14 @@ internal sealed class EtcdBulk(Options options, BulkKeys keys, BulkFigures figur
         using var cluster = (EtcdCluster)Clusters.Make(Clusters.Etcd, options);
         await cluster.StartAsync();
         figures.Add(Import, await SecondsAsync(() => ImportAsync(cluster)));
-        await figures.AddRangeAsync(i => PostAsync(cluster, i, "range", new
+        await figures.AddWarmAsync(Range, options, i => PostAsync(cluster, i, "range", new
         {
             key = Bytes(BulkKeys.KeyOf(i * 1000 % keys.Count)),
             range_end = Bytes(BulkKeys.KeyOf((i * 1000 % keys.Count) + 1000)),
         }));
         var all = new { key = Bytes(BulkKeys.Prefix), range_end = Bytes(End), count_only = true };
-        figures.Add(Count, await SecondsAsync(() => PostAsync(cluster, 0, "range", all)));
+        figures.Add(FirstCount, await SecondsAsync(() => PostAsync(cluster, 0, "range", all)));
+        await figures.AddWarmAsync(WarmCount, options, _ => PostAsync(cluster, 0, "range", all));
         var etcdctl = $"etcdctl --command-timeout 60s --endpoints {cluster.Nodes[0]}";
         File.Delete(keys.PathOf("export"));
         var export = await Server.RunAsync($"{etcdctl} get {BulkKeys.Prefix} --prefix -w json", keys.PathOf("export"));

@@ -39,9 +39,10 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
 
     private async Task ReadAsync(StoreCluster cluster)
     {
-        await figures.AddRangeAsync(i => Http.GetByteArrayAsync(Address(
+        await figures.AddWarmAsync(Range, options, i => Http.GetByteArrayAsync(Address(
             cluster, i, $"/_/keys?values=true&limit=1000&from={BulkKeys.KeyOf(i * 1000 % keys.Count)}")));
-        figures.Add(Count, await SecondsAsync(() => CountAsync(cluster)));
+        figures.Add(FirstCount, await SecondsAsync(() => CountAsync(cluster)));
+        await figures.AddWarmAsync(WarmCount, options, _ => CountAsync(cluster));
         File.Delete(keys.PathOf("export"));
         var export = await cluster.KvAsync($"export '{keys.PathOf("export")}'");
         figures.Add(Export, export.Seconds);

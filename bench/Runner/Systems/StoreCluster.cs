@@ -13,6 +13,9 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
 
     private static readonly NodeId[] Voters = [.. Enumerable.Range(1, UsualSize).Select(n => new NodeId((byte)n))];
 
+    /// <summary>The client for calls that may take long. Shared, so that a warm count opens no connection.</summary>
+    private static readonly HttpClient Patient = new(new SocketsHttpHandler { UseProxy = false });
+
     public override string Promise => "two of three disks have synced it; reads are linearizable";
 
     public override Protocol Protocol => Protocol.Plain;
@@ -64,11 +67,10 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
 
     public async Task<long> CountAsync(string prefix, CancellationToken cancellation = default)
     {
-        using var patient = new HttpClient();
         var count = 0L;
         for (var cursor = ""; cursor is not null;)
         {
-            var page = await patient.GetFromJsonAsync<JsonElement>(
+            var page = await Patient.GetFromJsonAsync<JsonElement>(
                 new Uri($"http://{Nodes[0]}/_/keys?prefix={prefix}&count=true&cursor={cursor}"), cancellation);
             count += page.GetProperty("count").GetInt64();
             cursor = page.GetProperty("cursor").GetString();
@@ -79,9 +81,8 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     /// <summary>Whether the status of any node calls a node slow.</summary>
     public async Task<bool> HasSlowNodeAsync()
     {
-        using var patient = new HttpClient();
         var statuses = await Task.WhenAll(
-            Nodes.Select(node => patient.GetFromJsonAsync<ClusterStatus>(new Uri($"http://{node}/_/cluster"))));
+            Nodes.Select(node => Patient.GetFromJsonAsync<ClusterStatus>(new Uri($"http://{node}/_/cluster"))));
         return statuses.SelectMany(status => status!.Nodes).Any(node => node.Slow is not null);
     }
 
@@ -90,14 +91,13 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     {
         WriteConfig(Size + 1);
         Run(Size);
-        using var patient = new HttpClient();
         for (var address = $"http://{Nodes[0]}/_/cluster"; ; await Task.Delay(250, cancellation))
         {
-            var status = await patient.GetFromJsonAsync<JsonElement>(new Uri(address), cancellation);
+            var status = await Patient.GetFromJsonAsync<JsonElement>(new Uri(address), cancellation);
             if (status.GetProperty("change").ValueKind != JsonValueKind.Null) continue;
             if (status.GetProperty("voters").GetArrayLength() > Size) return;
             // It is refused until the new node is up.
-            (await patient.PostAsync(new Uri($"{address}?add=D"), null, cancellation)).Dispose();
+            (await Patient.PostAsync(new Uri($"{address}?add=D"), null, cancellation)).Dispose();
         }
     }
 
