@@ -15,7 +15,7 @@ usage() {
   cold                                 seconds until a new cluster, and a restarted node, reach their rate
   lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
   bulk                                 import, range, count, export, backup and restore beside etcd, 100,000 keys
-  size [--sets small,large,json]       a new node, backup, restore and counts: --many-keys, ten times as many, and a
+  size [--sets small,large,json]       a new node, backup, export, restore, counts: --many-keys, ten times that, and a
        [--baseline CLONE]              fifth with 20 kB each; beside etcd and a built clone of another version. It needs
        [--patience SECONDS]            30 GB of disk, and abandons a step after 1,800 s
   fleet                                up to 10,000 watchers (a hundredth of --many-keys), a start together,

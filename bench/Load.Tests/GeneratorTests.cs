@@ -23,6 +23,16 @@ public class GeneratorTests
     }
 
     [Fact]
+    public async Task A_closed_loop_sends_one_request_each_time_its_condition_holds()
+    {
+        using var server = new StallingServer(stallAfter: int.MaxValue, TimeSpan.Zero);
+        var generator = new Generator(new([server.Address], Protocol.Plain), Workload.Gets(10));
+        var left = 7;
+        var result = await generator.ClosedWhileAsync(clients: 1, _ => left-- > 0);
+        Assert.Equal(7, result.Latencies.Count + result.Errors);
+    }
+
+    [Fact]
     public async Task An_error_is_counted_and_is_no_success()
     {
         var generator = new Generator(new([Nobody()], Protocol.Plain), Workload.Puts(10));

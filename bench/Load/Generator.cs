@@ -44,13 +44,18 @@ public sealed class Generator(LoadTarget target, Workload workload)
     /// Closed loop: each client sends its next request when the last one is answered. A server that stalls is
     /// asked less, so its stall hardly shows in the percentiles: the rate is what this measures.
     /// </summary>
-    public async Task<LoadResult> ClosedAsync(int clients, TimeSpan time)
+    public Task<LoadResult> ClosedAsync(int clients, TimeSpan time) =>
+        ClosedWhileAsync(clients, elapsed => elapsed < time);
+
+    /// <summary>Runs a closed loop for as long as a condition holds.</summary>
+    /// <param name="continues">Gets the time since the start. Each client calls it before each request.</param>
+    public async Task<LoadResult> ClosedWhileAsync(int clients, Func<TimeSpan, bool> continues)
     {
         using var all = new ClientSet(Clients(clients));
         var start = Stopwatch.GetTimestamp();
         await all.EachAsync(async client =>
         {
-            while (Stopwatch.GetElapsedTime(start) < time) await client.RunAsync(Stopwatch.GetTimestamp());
+            while (continues(Stopwatch.GetElapsedTime(start))) await client.RunAsync(Stopwatch.GetTimestamp());
         });
         return all.Result(start);
     }

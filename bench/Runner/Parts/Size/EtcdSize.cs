@@ -25,12 +25,18 @@ internal sealed class EtcdSize(Options options, EtcdCluster cluster) : ISizedSys
 
     public Task PutAsync(string key, byte[] value) => EtcdBulk.PostAsync(cluster, key[^1], "put", Put(key, value));
 
-    public async Task<long> CountAsync(CancellationToken cancellation)
+    public async Task<long> CountAsync(string prefix, CancellationToken cancellation)
     {
-        var all = new { key = new byte[1], range_end = new byte[1], count_only = true };
+        var end = Encoding.UTF8.GetBytes(prefix);
+        end[^1]++; // the first key after those with the prefix
+        var all = new { key = Encoding.UTF8.GetBytes(prefix), range_end = end, count_only = true };
         using var answer = System.Text.Json.JsonDocument.Parse(await EtcdBulk.PostAsync(cluster, 0, "range", all));
         return long.Parse(answer.RootElement.GetProperty("count").GetString()!, CultureInfo.InvariantCulture);
     }
+
+    public Task ExportAsync(string file, CancellationToken cancellation) => Server.RunAsync(
+        $"etcdctl --command-timeout 24h --endpoints {cluster.Nodes[0]} get {SizeData.Prefix} --prefix -w json",
+        file, cancellation);
 
     public Task BackUpAsync(string file, CancellationToken cancellation) =>
         Server.RunAsync($"etcdctl --endpoints {cluster.Nodes[0]} snapshot save '{file}'", _log, cancellation);

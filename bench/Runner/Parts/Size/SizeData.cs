@@ -16,6 +16,13 @@ internal sealed record SizeData(int Keys, int ValueBytes)
     private static readonly string[] Words = [.. Enumerable.Range(0, 2000).Select(seed =>
         new Random(seed).GetString("aabcdeeefghiiklmnnooprrssttuvwy", 3 + (seed % 7)))];
 
+    /// <summary>The prefix that comes closest to a tenth of the keys. A prefix covers a power of ten.</summary>
+    public (string Prefix, int Keys) Tenth()
+    {
+        var freeDigits = Math.Max(0, (int)Math.Round(Math.Log10(Keys / 10.0)));
+        return (Protocol.KeyName(0)[..^freeDigits], (int)Math.Pow(10, freeDigits));
+    }
+
     /// <summary>All keys in a random order, which the seed decides.</summary>
     public IEnumerable<(string Key, byte[] Value)> Shuffled(int seed)
     {

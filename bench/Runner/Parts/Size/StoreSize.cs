@@ -19,7 +19,11 @@ internal sealed class StoreSize(StoreCluster cluster, string seed) : ISizedSyste
         answer.EnsureSuccessStatusCode();
     }
 
-    public Task<long> CountAsync(CancellationToken cancellation) => cluster.CountAsync(SizeData.Prefix, cancellation);
+    public Task<long> CountAsync(string prefix, CancellationToken cancellation) =>
+        cluster.CountAsync(prefix, cancellation);
+
+    public Task ExportAsync(string file, CancellationToken cancellation) =>
+        cluster.KvAsync($"export '{file}'", cancellation);
 
     public Task BackUpAsync(string file, CancellationToken cancellation) =>
         cluster.KvAsync($"backup --force '{file}'", cancellation);
