@@ -16,7 +16,7 @@ internal static class SlowPart
     public static async Task RunAsync(Options options)
     {
         // A round is long here, because each fault must take hold and then wear off.
-        options = options with { Rounds = (options.Rounds + 2) / 3, WarmSeconds = (options.WarmSeconds + 3) / 4 };
+        options = options with { Rounds = (options.Rounds + 2) / 3 };
         var turns = new SlowTurns(options);
         var stores = options.Systems.Where(name => name is Clusters.Store or Clusters.Baseline).ToArray();
         var etcd = new[] { Clusters.EtcdGrpc, Clusters.Etcd }.Where(options.Systems.Contains).Take(1);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Load;
+using OrleansKv.Runner.Measuring;
 using OrleansKv.Runner.Report;
 using OrleansKv.Runner.Systems;
 
@@ -10,13 +11,17 @@ namespace OrleansKv.Runner.Parts;
 /// <param name="RunAsync">Causes the fault until the token is canceled.</param>
 internal sealed record SlowFault(string Name, int? Victim, Func<CancellationToken, Task> RunAsync);
 
-/// <summary>Measures pairs of a healthy and a faulty turn, and compares them.</summary>
+/// <summary>
+/// Compares a faulty turn with the mean of the healthy turns before and after it, so that a steady drift cancels out.
+/// </summary>
 internal sealed class SlowTurns(Options options)
 {
     public const int Clients = 64;
 
     private const int HotClients = 4;
     private const int HotKeys = 12;
+    private const string Before = "before";
+    private const string After = "after";
     private const string Healthy = "healthy";
     private const string Faulty = "faulty";
 
@@ -36,18 +41,33 @@ internal sealed class SlowTurns(Options options)
     {
         var scenario = $"{cluster.Name}, {fault.Name}";
         var target = new LoadTarget([.. cluster.Nodes.Where((_, node) => node != fault.Victim)], cluster.Protocol);
-        if (cluster is StoreCluster store) await AwaitRecoveryAsync(store);
-        _book.Add(new(scenario, Healthy, round, await MeasureAsync(target, puts, withHotKeys, HealthyLead)));
+        var before = await HealthyTurnAsync(Before);
         using var end = new CancellationTokenSource();
         var running = fault.RunAsync(end.Token);
         try
         {
-            _book.Add(new(scenario, Faulty, round, await MeasureAsync(target, puts, withHotKeys, FaultyLead)));
+            await TurnAsync(Faulty, FaultyLead);
         }
         finally
         {
             await end.CancelAsync();
             await running;
+        }
+        var after = await HealthyTurnAsync(After);
+        var mean = before.ToDictionary(figure => figure.Key, figure => (figure.Value + after[figure.Key]) / 2);
+        _book.Add(new(scenario, Healthy, round, mean));
+
+        async Task<Dictionary<string, double>> HealthyTurnAsync(string turn)
+        {
+            if (cluster is StoreCluster store) await AwaitRecoveryAsync(store);
+            return await TurnAsync(turn, HealthyLead);
+        }
+
+        async Task<Dictionary<string, double>> TurnAsync(string turn, TimeSpan lead)
+        {
+            var figures = await MeasureAsync(cluster, target, puts, withHotKeys, lead);
+            _book.Add(new(scenario, turn, round, figures));
+            return figures;
         }
     }
 
@@ -59,7 +79,21 @@ internal sealed class SlowTurns(Options options)
             let ratios = compared.Select(figure => Texts.Number(_book.Ratio(scenario, Faulty, Healthy, figure)))
             select (string[])[scenario, .. ratios, FailedShare(scenario, "puts"), FailedShare(scenario, "gets")];
         return "Faulty turns as multiples of the healthy ones; failures as shares of the healthy rate\n\n"
-            + Table.Of(["fault", .. compared, "failed-puts", "failed-gets"], [.. rows]);
+            + Table.Of(["fault", .. compared, "failed-puts", "failed-gets"], [.. rows])
+            + "\nThe healthy turn after a fault as a multiple of that before it; most MB of a node in any turn\n\n"
+            + Table.Of(
+                ["fault", "puts", "gets", Figure.Memory, Figure.PrivateMemory],
+                [.. _book.Scenarios.Select(DriftAndMemory)]);
+    }
+
+    private string[] DriftAndMemory(string scenario)
+    {
+        return [scenario, Drift("puts"), Drift("gets"), Most(Figure.Memory), Most(Figure.PrivateMemory)];
+
+        string Drift(string figure) => Texts.Number(_book.Ratio(scenario, After, Before, figure));
+
+        string Most(string figure) =>
+            Texts.Number(_book.All.Where(one => one.Scenario == scenario).Max(one => one.Figures[figure]));
     }
 
     /// <summary>Sums all rounds, because a median would hide the failures of a single one.</summary>
@@ -72,7 +106,7 @@ internal sealed class SlowTurns(Options options)
     }
 
     private async Task<Dictionary<string, double>> MeasureAsync(
-        LoadTarget target, Workload puts, bool withHotKeys, TimeSpan lead)
+        Cluster cluster, LoadTarget target, Workload puts, bool withHotKeys, TimeSpan lead)
     {
         // Requests of the lead that are stuck at the slow node must not postpone the measurement.
         var leading = new Generator(target, puts).ClosedAsync(Clients, lead);
@@ -89,9 +123,13 @@ internal sealed class SlowTurns(Options options)
             figures[$"{load.Name}-p99"] = result.Latencies.Milliseconds(0.99);
             figures[$"failed-{load.Name}s"] = result.Errors / result.Seconds;
             if (hot is not null) figures[$"hot-{load.Name}-p50"] = (await hot).Latencies.Milliseconds(0.5);
+            KeepMost(Figure.Memory, Meter.Memory(cluster));
+            KeepMost(Figure.PrivateMemory, cluster.Servers.Max(node => node.PrivateMegabytes));
         }
         await leading;
         return figures;
+
+        void KeepMost(string name, double value) => figures[name] = Math.Max(figures.GetValueOrDefault(name), value);
     }
 
     private static async Task AwaitRecoveryAsync(StoreCluster store)
