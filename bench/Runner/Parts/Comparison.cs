@@ -35,13 +35,17 @@ internal static class Comparison
         Console.WriteLine($"\n{Table.Of(["load", .. Columns, Figure.Errors], [.. loads.Select(RowOf)])}");
         foreach (var (one, other) in pairs)
         {
-            var ratios = loads[one].All(Figure.Rate).Zip(loads[other].All(Figure.Rate), (a, b) => a / b).ToList();
-            Console.WriteLine($"  {loads[one].Name} beside {loads[other].Name}: {Describe(ratios)}");
+            var rate = DescribeRatio(loads[one], loads[other], Figure.Rate);
+            var busiest = DescribeRatio(loads[one], loads[other], Figure.BusiestCpu);
+            Console.WriteLine($"  {loads[one].Name} beside {loads[other].Name}: {rate}; {Figure.BusiestCpu} {busiest}");
         }
     }
 
     public static string Describe(List<double> ratios) =>
         $"{Median(ratios):0.00} x ({ratios.Min():0.00} to {ratios.Max():0.00})";
+
+    private static string DescribeRatio(Turn one, Turn other, string figure) =>
+        Describe([.. one.All(figure).Zip(other.All(figure), (a, b) => a / b)]);
 
     private static double Median(List<double> all) => all.Order().ElementAt(all.Count / 2);
 

@@ -1,6 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using OrleansKv.Client;
 using OrleansKv.Load;
 using OrleansKv.Runner.Systems;
 
@@ -8,7 +5,7 @@ namespace OrleansKv.Runner.Parts;
 
 /// <summary>
 /// What a .NET service gets: 64 callers share the Orleans client, the HTTP client, or one gRPC channel to each member
-/// of etcd. All have their default options.
+/// of etcd. All have their default options. A baseline is called through the clients of this version.
 /// </summary>
 internal static class ServicePart
 {
@@ -20,10 +17,11 @@ internal static class ServicePart
         if (options.IsWithoutSilos) throw new BenchException("The Orleans client needs nodes with silos");
         using var store = new StoreCluster(options);
         using var etcd = Clusters.Make(Clusters.EtcdGrpc, options);
-        using var orleans = HostWith(services => services.AddOrleansKv(cluster => cluster.UseGateways(store.Gateways)));
-        using var http = HostWith(services => services.AddOrleansKvHttp(o => o.Nodes.Add($"{store.Nodes[0]}")));
-        var overOrleans = ClientOf(orleans);
-        var overHttp = ClientOf(http);
+        using var baseline = options.Systems.Contains(Clusters.Baseline)
+            ? (StoreCluster)Clusters.Make(Clusters.Baseline, options)
+            : null;
+        using var clients = new ServiceClients(store);
+        using var baselineClients = baseline is null ? null : new ServiceClients(baseline);
         var loads = new List<Turn>();
         var pairs = new List<(int, int)>();
         var count = Math.Max(options.Keys, options.ManyKeys / 50);
@@ -34,42 +32,31 @@ internal static class ServicePart
         Compare("transactions", () => Workload.Puts(count), new(count));
         Compare("transactions on a shared key", () => Workload.Puts(count), new(count, SharedKey.Written));
         await Comparison.RunAsync(options, Workload.Puts(count), [.. loads], [.. pairs]);
-        store.Thaw();
-        await orleans.StopAsync();
+        await clients.StopAsync();
+        if (baselineClients is not null) await baselineClients.StopAsync();
 
         void Compare(string name, Func<Workload> load, TransactionKeys? keys = null)
         {
-            var first = loads.Count;
-            Add("Orleans", store, new ClientProtocol(overOrleans, keys));
-            Add("HTTP", store, new ClientProtocol(overHttp, keys));
+            var (orleans, http) = AddBoth("", clients);
+            if (baselineClients is not null)
+            {
+                var (baselineOrleans, baselineHttp) = AddBoth("baseline, ", baselineClients);
+                pairs.AddRange((orleans, baselineOrleans), (http, baselineHttp));
+            }
             if (!options.Systems.Contains(Clusters.EtcdGrpc)) return;
-            Add("etcd", etcd, keys is null ? Protocol.EtcdGrpc : Protocol.EtcdGrpcTransactions(keys));
-            pairs.AddRange((first, first + 2), (first + 1, first + 2));
+            var grpc = Add("etcd", etcd, keys is null ? Protocol.EtcdGrpc : Protocol.EtcdGrpcTransactions(keys));
+            pairs.AddRange((orleans, grpc), (http, grpc));
 
-            void Add(string client, Cluster system, Protocol protocol) =>
+            (int, int) AddBoth(string label, ServiceClients both) => (
+                Add($"{label}Orleans", both.Store, new ClientProtocol(both.OverOrleans, keys)),
+                Add($"{label}HTTP", both.Store, new ClientProtocol(both.OverHttp, keys)));
+
+            // Returns the index of the new load.
+            int Add(string client, Cluster system, Protocol protocol)
+            {
                 loads.Add(new($"{name}, {client}", system, new(system.Nodes, protocol), load()));
+                return loads.Count - 1;
+            }
         }
-    }
-
-    private static IHost HostWith(Action<IServiceCollection> register)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(new());
-        register(builder.Services.AddSingleton<IHostLifetime, NoLifetime>());
-        return builder.Build();
-    }
-
-    /// <summary>The host starts with the first call, when the nodes are up.</summary>
-    private static Lazy<Task<IKeyValueClient>> ClientOf(IHost host) => new(async () =>
-    {
-        await host.StartAsync();
-        return host.Services.GetRequiredService<IKeyValueClient>();
-    });
-
-    /// <summary>The default lifetime would keep Ctrl+C from ending the benchmark.</summary>
-    private sealed class NoLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
