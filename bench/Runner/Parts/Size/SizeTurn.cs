@@ -181,9 +181,9 @@ internal sealed class SizeTurn(Options options, SizeData data, ISizedSystem syst
         var nodesBefore = CpuSeconds();
         var generatorBefore = Environment.CpuUsage.TotalTime;
         await StepAsync($"{name}: until it votes", system.AddNodeAsync);
-        figures.Add($"{name}: cpu of all nodes, s", CpuSeconds() - nodesBefore);
+        figures.Add($"{name}: processor time of all nodes, s", CpuSeconds() - nodesBefore);
         var generatorTime = Environment.CpuUsage.TotalTime - generatorBefore;
-        figures.Add($"{name}: cpu of the generator, s", generatorTime.TotalSeconds);
+        figures.Add($"{name}: processor time of the generator, s", generatorTime.TotalSeconds);
         figures.Add($"{name}: its folder, MB", Megabytes(node: 3));
         figures.Add($"{name}: its most memory, MB", _cluster.Servers.Last().PeakMegabytes);
     }
@@ -199,7 +199,7 @@ internal sealed class SizeTurn(Options options, SizeData data, ISizedSystem syst
         var alone = await generator.ClosedAsync(Writers, WritersAlone);
         var microseconds = 1e6 * (CpuSeconds() - before);
         AddRate($"{Writers} writers alone: puts", alone);
-        figures.Add($"{Writers} writers alone: cpu of a put, us", microseconds / alone.Latencies.Count);
+        figures.Add($"{Writers} writers alone: processor time of a put, us", microseconds / alone.Latencies.Count);
 
         var name = $"a fourth node, {Writers} writers";
         var adding = AddNodeAsync(name);
