@@ -88,7 +88,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
-            cancellation, via: change.Deadline == 0 && maxWait > Failover ? Owners.ForChange(key) : null);
+            cancellation, via: change.Deadline == 0 ? RouteToOwner(key, maxWait) : null);
 
     public Task<Attempt<WriteResult>> PushAsync(
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
@@ -108,11 +108,14 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
+    /// <param name="routingKey">The key whose owner should run the transaction; null for the usual route.</param>
     public Task<Attempt<TransactionResult>> TransactAsync(
-        PreparedTransaction transaction, TransactionCall call, TimeSpan maxWait, CancellationToken cancellation)
+        PreparedTransaction transaction, TransactionCall call, Key? routingKey, TimeSpan maxWait,
+        CancellationToken cancellation)
     {
         return TryAsync<TransactionReply, TransactionResult>(
-            CallAsync, reply => TransactionAttempts.Classify(ResultOf(reply)), maxWait, cancellation);
+            CallAsync, reply => TransactionAttempts.Classify(ResultOf(reply)), maxWait, cancellation,
+            via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null);
 
         static BatchResult StepOf(StepResult step) =>
             PreparedTransaction.ResultOf(step.Read?.ToResult(), step.Written?.ToResult());
@@ -272,6 +275,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     }
 
     private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
+
+    private int? RouteToOwner(string key, TimeSpan maxWait) => maxWait > Failover ? Owners.ForChange(key) : null;
 
     private void Leave(int route)
     {

@@ -16,6 +16,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
     private readonly ILogger _logger;
     private readonly StoreCalls _calls;
     private readonly GrainAttempts _store;
+    private readonly RoutingKeys _routingKeys = new();
     private readonly TimeProvider _time;
 
     public GrainKeyValueClient(
@@ -77,9 +78,11 @@ internal sealed class GrainKeyValueClient : IChangeClient
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
             [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
             [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey);
+        var routingKey = _routingKeys.Choose(prepared);
         return prepared.EndOf(await _calls.RunAsync<TransactionResult>(
             prepared.AsOperation(),
-            (p, c) => age.TryAsync(since => _store.TransactAsync(prepared, call with { Age = since ?? default }, p, c)),
+            (p, c) => age.TryAsync(
+                since => _store.TransactAsync(prepared, call with { Age = since ?? default }, routingKey, p, c)),
             cancellationToken).ConfigureAwait(false));
     }
 

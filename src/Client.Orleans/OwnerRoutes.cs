@@ -2,7 +2,8 @@ namespace OrleansKv.Client;
 
 /// <summary>
 /// Lets a busy client send each change to the gateway of its key's owner. That saves a hop, and spreads the client's
-/// load over the nodes. A wrong guess only costs that hop: any node serves any key.
+/// load over the nodes. A wrong guess only costs that hop: any node serves any key. A transaction counts as a change of
+/// its routing key (see <see cref="RoutingKeys"/>).
 /// </summary>
 /// <remarks>
 /// Orleans has no way to choose a gateway, but sends all calls to a grain through the same one (see

@@ -67,6 +67,8 @@ internal sealed class PreparedTransaction
     /// <summary>The idempotency key that all attempts share; null if the transaction only reads.</summary>
     public string? IdempotencyKey { get; }
 
+    public bool IsReadOnly => IdempotencyKey is null;
+
     public TimeSpan? Deadline => _given.Deadline;
 
     /// <summary>

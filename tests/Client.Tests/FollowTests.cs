@@ -49,6 +49,35 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Transactions_go_to_the_owner_of_their_key_or_of_the_key_that_they_share()
+    {
+        var client = await LearnedAsync(_nodes['A'].Address);
+        foreach (var key in Keys) await ExpectAtOwnerAsync(key, [key]);
+        await ExpectAtOwnerAsync("total", ["total"]);
+        foreach (var key in Keys) await ExpectAtOwnerAsync("total", [$"order/{key}", "total"]);
+
+        async Task ExpectAtOwnerAsync(string routingKey, string[] keys)
+        {
+            var owner = _nodes.Values.Single(node => node.Address == client.View.OwnerOf(Key.From(routingKey))?.Name);
+            owner.Requests.Clear();
+            await client.TransactAsync(new Transaction().Then(keys.Select(one => new BatchOperation.Increment(one))));
+            Assert.Contains(owner.Requests, request => request.Target == "/_/txn");
+        }
+    }
+
+    [Fact]
+    public async Task A_transaction_whose_answer_the_owner_loses_is_applied_once()
+    {
+        var client = await LearnedAsync(_nodes['A'].Address);
+        var key = Keys.First(k => client.View.OwnerOf(Key.From(k))?.Name == _nodes['B'].Address);
+        _nodes['B'].ExemptsStatus = true;
+        _nodes['B'].Fault = Faults.LoseAnswer;
+        await client.TransactAsync(new Transaction().Then(new BatchOperation.Increment(key))).Soon();
+        Assert.Contains(_nodes['B'].Requests, request => request.Target == "/_/txn");
+        Assert.Equal("1", await client.GetStringAsync(key));
+    }
+
+    [Fact]
     public async Task Without_PreferOwner_the_client_stays_with_its_node_and_still_fails_over()
     {
         var client = await LearnedAsync(_nodes['A'].Address, o => o.PreferOwner = false);

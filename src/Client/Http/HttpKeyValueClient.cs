@@ -12,6 +12,7 @@ namespace OrleansKv.Client;
 /// <inheritdoc cref="IKeyValueClient"/>
 public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolderClient, IDisposable
 {
+    private readonly RoutingKeys _routingKeys = new();
     private readonly NodePool _pool;
     private readonly OrleansKvHttpOptions _options;
 
@@ -130,8 +131,9 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     {
         var prepared = new PreparedTransaction(transaction);
         IgnoredOptions.Check(this, prepared.Then.Concat(prepared.Else), prepared.Deadline);
-        var sending = SendAsync(
-            PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken);
+        var sending = _pool.SendAsync(
+            PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken,
+            _routingKeys.Choose(prepared));
         return TransactionRequests.Read(prepared, await sending.ConfigureAwait(false));
     }
 

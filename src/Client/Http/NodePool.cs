@@ -4,8 +4,9 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Sends the HTTP client's requests, and decides which node to try first. A change goes to its key's owner, if known.
-/// Other requests start at a random node, and stay there until they have to fail over.
+/// Sends the HTTP client's requests, and decides which node to try first. A change goes to its key's owner, if known,
+/// and a transaction to the owner of its routing key. Other requests start at a random node, and stay there until they
+/// have to fail over.
 /// </summary>
 internal sealed class NodePool : IDisposable
 {
@@ -79,11 +80,12 @@ internal sealed class NodePool : IDisposable
 
     public WatchRoute? NewWatchRoute() => _probes is null ? null : new(_probes, _later, Time);
 
-    /// <param name="changed">The key of a change, whose owner is tried first.</param>
+    /// <param name="routingKey">The key whose owner is tried first.</param>
     public async Task<RetryResult<KvReply>> SendAsync(
-        string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation, Key? changed = null)
+        string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation, Key? routingKey = null)
     {
-        var ended = await _sender.SendAsync(name, OrderFor(changed), request, deadline, cancellation, _later, _isLost)
+        var servers = OrderFor(routingKey);
+        var ended = await _sender.SendAsync(name, servers, request, deadline, cancellation, _later, _isLost)
             .ConfigureAwait(false);
         if (ended is RetryResult<KvReply>.Unknown(var reason)) Logger.OutcomeUnknown(name, reason);
         if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) return ended;
@@ -124,10 +126,10 @@ internal sealed class NodePool : IDisposable
         _sender.Dispose();
     }
 
-    private Server[] OrderFor(Key? changed)
+    private Server[] OrderFor(Key? routingKey)
     {
         var servers = _servers;
-        if (changed is not { } key || !_prefersOwner || View is not { Ready.Count: > 0 } view) return servers;
+        if (routingKey is not { } key || !_prefersOwner || View is not { Ready.Count: > 0 } view) return servers;
         if (_application is not null && !Applications.Fits(key)) return servers;
         var owner = view.OwnerOf(_application is null ? key : Applications.Stored(_application, key));
         return owner is null || owner == servers[0] ? servers : [owner, .. servers.Where(other => other != owner)];

@@ -31,8 +31,8 @@ public sealed class OrleansKvHttpOptions
     }
 
     /// <summary>
-    /// Whether a change is sent to the node that owns its key, which saves a hop. It needs <see cref="LearnNodes"/>.
-    /// Default: true.
+    /// Whether a change is sent to the node that owns its key, which saves a hop, and transactions are spread over the
+    /// owners of their keys. It needs <see cref="LearnNodes"/>. Default: true.
     /// </summary>
     public bool PreferOwner { get; set; } = true;
 

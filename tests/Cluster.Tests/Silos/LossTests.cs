@@ -40,7 +40,10 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     [Fact, Tier(2)]
     public async Task A_busy_client_sends_changes_to_their_owners_and_follows_one_that_fails_and_returns()
     {
-        var (keys, rounds) = (Cluster.Nodes.Select(node => Cluster.NewKey(node.Id)).ToArray(), 0);
+        var ofChanges = Cluster.Nodes.Select(node => Cluster.NewKey(node.Id)).ToArray();
+        var ofTransactions = Cluster.Nodes.Select(node => Cluster.NewKey(node.Id)).ToArray();
+        string[] keys = [.. ofChanges, .. ofTransactions];
+        var rounds = 0;
         Func<Task>[] faults = [Cluster.Store.B.CutOffAsync, Cluster.Store.C.KillAsync];
         await Poll.UntilAsync("each change goes to its owner", GoToOwnersAsync);
         foreach (var fault in faults)
@@ -55,8 +58,14 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         async Task<bool> GoToOwnersAsync()
         {
             for (var i = 0; i < 10; i++, rounds++)
-                await Task.WhenAll(keys.Select(key => Cluster.Store.Client.IncrementAsync(key)));
+                await Task.WhenAll(keys.Select(IncrementAsync));
             return keys.All(key => Cluster.Gateways[key] == Cluster.Owner(key).Id);
+        }
+
+        Task IncrementAsync(string key)
+        {
+            if (ofChanges.Contains(key)) return Cluster.Store.Client.IncrementAsync(key);
+            return Cluster.Store.Client.TransactAsync(new Transaction().Then(new BatchOperation.Increment(key)));
         }
     }
 
