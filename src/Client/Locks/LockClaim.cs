@@ -52,7 +52,8 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     public Value Renewal => new LockRecord(options.Value, _id, Token).ToValue();
 
     /// <summary>
-    /// Whether a renewal has succeeded, so that the holder key has had the value <see cref="Renewal"/>.
+    /// Whether a renewal has succeeded under the current token, so that the holder key has had the value
+    /// <see cref="Renewal"/>.
     /// </summary>
     public bool WasRenewed { get; private set; }
 
@@ -139,6 +140,8 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
 
     private async Task<bool> TryCreateAsync()
     {
+        // This attempt may get a new token, which no earlier renewal has written.
+        WasRenewed = false;
         var (mayHaveExisted, sent) = (_mayExist, Time.GetTimestamp());
         (_mayExist, _revision) = (true, 0);
         var result = await client.TrySetAsync(

@@ -24,6 +24,23 @@ public sealed class LockTests
         Assert.Equal("b", (await a.GetLeaderAsync("job"))!.Value);
     });
 
+    /// <summary>Otherwise the lease's first transaction would compare the key with a value that it never had.</summary>
+    [Fact]
+    public Task The_renewals_of_a_failed_acquisition_do_not_count_for_the_next() => World.RunAsync(async world =>
+    {
+        var a = world.Join("a");
+        var claim = new LockClaim(a, Holder, a.Options);
+        a.Network = _ => new Trip(Back: 9);
+        await Assert.ThrowsAsync<StoreUnavailableException>(claim.TryAcquireAsync);
+        Assert.True(claim.WasRenewed);
+
+        a.Network = _ => Trip.Quick;
+        await world.PassAsync(20);
+        Assert.True(await claim.TryAcquireAsync());
+        Assert.False(claim.IsRenewal(Assert.IsType<ReadResult.Found>(world.Read(Holder)).Value));
+        Assert.False(claim.WasRenewed);
+    });
+
     [Fact]
     public Task A_hundred_waiters_are_served_in_order_with_a_few_requests_each() => World.RunAsync(async world =>
     {
