@@ -112,9 +112,9 @@ public sealed class HistoryTests : ApiTest
     public async Task A_policy_is_set_listed_and_ended_in_its_application()
     {
         const string InShop = "/_/apps/shop" + Policies;
-        (await Node.SendAsync("PUT", $"{InShop}?prefix=a/&count=3&age=1.5")).Is(204);
+        (await Node.SendAsync("PUT", $"{InShop}?prefix=a/&count=3&age=1.13")).Is(204);
         Assert.Contains(
-            """{"prefix":"a/","count":3,"age":1.5,"application":"shop",""", (await GetAsync(Policies)).Text);
+            """{"prefix":"a/","count":3,"age":1.13,"application":"shop",""", (await GetAsync(Policies)).Text);
         (await DeleteAsync($"{Policies}?prefix=a/")).IsProblem(404, "no-such-policy");
         (await DeleteAsync($"{InShop}?prefix=a/")).Is(204);
         Assert.Equal("""{"policies":[]}""", (await GetAsync(InShop)).Text);

@@ -72,6 +72,17 @@ public sealed class TtlTests : ApiTest
         (await GetAsync("/k")).Is(404);
     }
 
+    [Theory]
+    [InlineData("4.03", "04.03")]
+    [InlineData("2.007", "02.007")]
+    [InlineData("4.0301", "04.031")]
+    [InlineData("0.0000000000000000000000000000000001", "00.001")]
+    public async Task Only_a_fraction_of_a_millisecond_is_rounded_up(string ttl, string second)
+    {
+        (await PutAsync($"/k?ttl={ttl}", "1")).Is(201);
+        Assert.Contains($"2030-01-01T00:00:{second}Z", (await GetAsync("/k")).Text);
+    }
+
     [Fact]
     public async Task A_put_with_the_ttl_none_never_expires()
     {

@@ -124,9 +124,9 @@ public class MoreWords
         const string Rule =
             "is not a valid time to live: use a number of seconds above 0 and at most 100 years, such as 60 or 1.5.";
         await using var cluster = await FakeCluster.StartAsync();
-        await cluster.RunAsync("set", "k", "v", "--ttl", "1.5");
+        await cluster.RunAsync("set", "k", "v", "--ttl", "4.03");
         await cluster.RunAsync("upd", "k", "v", "--ttl", "0.0001");
-        Assert.Equal(["1.5", "0.001"], cluster.A.Requests.Select(r => r.Ttl));
+        Assert.Equal(["4.03", "0.001"], cluster.A.Requests.Select(r => r.Ttl));
         Assert.Equal(
             "expires in 2.5 s, revision 3\n", (await cluster.RunAsync("touch", "k", "2.5")).Out.ToString());
         Assert.EndsWith("ttl=2.5", cluster.A.Requests.Last().Target, StringComparison.Ordinal);

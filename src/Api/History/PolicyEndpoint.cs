@@ -66,7 +66,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
         if (age.Value is null) return new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept);
         return double.TryParse(age.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && seconds >= 1 && seconds <= ApiLimits.TtlSeconds
-                ? new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept, TimeSpan.FromSeconds(seconds))
+                ? new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept, Durations.FromSeconds(seconds))
                 : Problems.BadRequest("The age must be a number of seconds, at least 1 and at most 100 years.");
     }
 }

@@ -49,8 +49,7 @@ internal static class IdempotencyHeaders
         [] => TimeSpan.Zero,
         [{ } text] when double.TryParse(
             text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
-            && seconds <= ApiLimits.TtlSeconds =>
-            TimeSpan.FromMilliseconds(Math.Max(1, (long)Math.Ceiling(seconds * 1000))),
+            && seconds >= 0 && seconds <= ApiLimits.TtlSeconds => Durations.FromSeconds(seconds),
         _ => Problems.BadRequest(
             $"The {AgeHeader} must be the seconds since the request was first sent, such as 2.5, given once."),
     };

@@ -63,6 +63,6 @@ internal static class Ttl
 
     public static Parsed<long> OfSeconds(double seconds) =>
         seconds > 0 && seconds <= ApiLimits.TtlSeconds
-            ? (long)Math.Ceiling(seconds * 1000)
+            ? Durations.FromSeconds(seconds).WholeMilliseconds()
             : Problems.BadRequest("The ttl must be above 0 seconds and at most 100 years.");
 }

@@ -38,13 +38,11 @@ internal static class Seconds
         const NumberStyles Plain = NumberStyles.AllowDecimalPoint;
         return double.TryParse(text, Plain, CultureInfo.InvariantCulture, out var seconds)
             && seconds > 0 && seconds <= Limits.TimeToLive.TotalSeconds
-                ? InMilliseconds(seconds)
+                ? Durations.FromSeconds(seconds).TotalSeconds
                 : throw CliException.Usage(
                     $"'{Print.Visible(text)}' is not a valid time to live: use a number of seconds above 0 and at most"
                     + " 100 years, such as 60 or 1.5.");
     }
-
-    public static double InMilliseconds(double seconds) => Math.Ceiling(seconds * 1000) / 1000;
 
     public static string Text(double seconds) => seconds.ToString(Milliseconds, CultureInfo.InvariantCulture);
 }

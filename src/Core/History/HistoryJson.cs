@@ -94,7 +94,7 @@ internal static class HistoryJson
 
     public static HistoryPolicy ReadPolicy(JsonElement json) => new(
         ValueJson.Text(json, "prefix")!, json.GetProperty("count"u8).GetInt32(),
-        json.TryGetProperty("age"u8, out var age) ? TimeSpan.FromSeconds(age.GetDouble()) : null)
+        json.TryGetProperty("age"u8, out var age) ? Durations.FromSeconds(age.GetDouble()) : null)
     {
         Application = ValueJson.Text(json, "application"),
         Since = TimeOf(json, "since"),
