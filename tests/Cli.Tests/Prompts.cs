@@ -9,6 +9,24 @@ namespace OrleansKv.Cli.Tests;
 public class Prompts
 {
     [Theory]
+    [InlineData("LS", "Canceled.")]
+    [InlineData("DU", "Canceled.")]
+    [InlineData("SET k v", "Canceled; a change that was already sent may have taken effect.")]
+    public async Task Only_an_interrupted_change_warns_that_it_may_have_taken_effect(string line, string message)
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var terminal = cluster.Terminal($"{line}\n");
+        cluster.A.Fault = async context =>
+        {
+            terminal.Interrupts.Raise();
+            await FakeApi.ProblemAsync(context, 503, "no majority");
+            return true;
+        };
+        Assert.Equal(130, await terminal.RunAsync());
+        Assert.Contains(message, terminal.Error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("set k v", "set", "k", "v")]
     [InlineData("  set\tk   v ", "set", "k", "v")]
     [InlineData("set \"a key\" \"a \\\"value\\\"\"", "set", "a key", "a \"value\"")]

@@ -238,12 +238,7 @@ internal sealed class PromptSession(
 
     private void ReportCancellation(Line line)
     {
-        var changes = line is Line.Store
-        {
-            Command: not
-                (StoreCommand.Get or StoreCommand.GetMany or StoreCommand.Keys or StoreCommand.Watch
-                or StoreCommand.TimeToLive or StoreCommand.History),
-        };
+        var changes = line is Line.Store { Command.IsReadOnly: false };
         if (line is Line.Store { Command: StoreCommand.Watch }) terminal.Error.WriteLine();
         else terminal.Error.WriteLine(
             changes ? "Canceled; a change that was already sent may have taken effect." : "Canceled.");

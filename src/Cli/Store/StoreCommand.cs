@@ -6,6 +6,10 @@ namespace OrleansKv.Cli.Store;
 /// <summary>A command on the store, from the prompt or from a command line.</summary>
 internal abstract record StoreCommand
 {
+    /// <summary>Whether the command is certain to change nothing in the store.</summary>
+    public bool IsReadOnly => this is Get or GetMany or TimeToLive or Keys or CountKeys or Folder or Measure or Watch
+        or History or Diff or ListPolicies or Revert { IsDryRun: true };
+
     /// <summary>A command that changes one key, with any operation of <see cref="OperationTable"/>.</summary>
     /// <param name="Raw">A value that it returns is written unchanged, without a trailing newline.</param>
     public sealed record Write(string Key, Change Change, bool Raw = false) : StoreCommand
