@@ -18,6 +18,17 @@ public sealed class MemoryStoreTests
         Assert.Throws<ObjectDisposedException>(() => first.Put(Samples.Key(1), null));
     }
 
+    /// <remarks>Rule R99.</remarks>
+    [Fact]
+    public void The_highest_revision_includes_the_span_of_a_lock()
+    {
+        using var store = new MemoryStore(Samples.A, Guid.NewGuid());
+        var row = Samples.Accepted(5, "x");
+        var locked = row.Entry! with { Lock = new(new(Samples.A, 0, 1), 0) { Span = 3 } };
+        store.Put(Samples.Key(1), row with { Entry = locked });
+        Assert.Equal(8, store.HighestRevision);
+    }
+
     [Fact]
     public void An_erase_takes_a_change_number_too()
     {

@@ -81,7 +81,7 @@ public sealed class MemoryStore : IAcceptorStore
         ReadState(() => _rows.Values.Aggregate(default(Floor), (all, row) => all.Including(row.Register!)));
 
     public long? HighestRevision => ReadState(() => _rows.Values.Where(row => row.Key.IsBackedUp())
-        .Select(row => row.Register!.Entry?.Revision ?? 0).Append(State.Floor.Revision).Max());
+        .Select(row => row.Register!.Entry?.HighestRevision ?? 0).Append(State.Floor.Revision).Max());
 
     public long DiskBytes => ReadState(() => _rows.Values.Sum(row => (long)row.Bytes));
 
