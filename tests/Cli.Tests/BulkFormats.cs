@@ -167,7 +167,7 @@ public class BulkFormats
         var exported = Encoding.UTF8.GetString((await from.RunAsync("export")).Bytes);
         Assert.Equal(
             "{\"key\":\"k\",\"value\":\"v\",\"contentType\":\"text/plain\","
-            + "\"expiresAt\":\"2100-01-31T12:00:00.5000000Z\"}\n",
+            + "\"expiresAt\":\"2100-01-31T12:00:00.5Z\"}\n",
             exported);
 
         await using var to = await FakeCluster.StartAsync();

@@ -31,7 +31,8 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         var page = await engine.ListValuesAsync(
             request.Caller, parsed.Value.Query, value => value.Bytes.Length, request.Aborted);
         if (ListEndpoint.ProblemOf(page) is { } noPage) return noPage;
-        await SendAsync(request.Context, Records(page.Value.Keys.Select(BackupItem.Entry.Of), page.Value.Cursor));
+        var records = BackupRecords.Of(page.Value.Keys.Select(BackupItem.Entry.Of));
+        await SendAsync(request.Context, records, EndOf(records, page.Value.Cursor));
         return null;
     }
 
@@ -71,9 +72,9 @@ internal sealed class BackupEndpoint(StoreEngine engine)
     {
         var page = await engine.ListHistoriesAsync(request.Caller, query, request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
-        var records = Records(page.Value.Keys.Select(BackupItem.Entry.Of), page.Value.Cursor);
-        if (!RequestBudget.TryTake(request.Context, records.WrittenCount)) return Problems.Overloaded();
-        await SendAsync(request.Context, records);
+        var records = BackupRecords.Of(page.Value.Keys.Select(BackupItem.Entry.Of));
+        if (!RequestBudget.TryTake(request.Context, records.Bytes)) return Problems.Overloaded();
+        await SendAsync(request.Context, records, EndOf(records, page.Value.Cursor));
         return null;
     }
 
@@ -89,9 +90,7 @@ internal sealed class BackupEndpoint(StoreEngine engine)
             request.Caller, prefix.Value ?? "", cursor.Value is "" ? null : cursor.Value, limit.Value, withHistories,
             request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
-        var end = new ArrayBufferWriter<byte>();
-        BackupCodec.Write(end, page.Value.End);
-        await SendAsync(request.Context, end, before: page.Value.Records);
+        await SendAsync(request.Context, page.Value.Records, page.Value.End);
         return null;
     }
 
@@ -99,23 +98,22 @@ internal sealed class BackupEndpoint(StoreEngine engine)
     {
         var highest = await engine.HighestRevisionAsync(request.Caller, request.Aborted);
         if (highest.Refusal is { } refusal) return Problems.Of(refusal);
-        var record = new ArrayBufferWriter<byte>();
-        BackupCodec.Write(record, new BackupItem.Floor(highest.Value));
-        await SendAsync(request.Context, record);
+        await SendAsync(request.Context, new BackupRecords(), new BackupItem.Floor(highest.Value));
         return null;
     }
 
-    /// <param name="before">Records that are sent first.</param>
-    private static async ValueTask SendAsync(
-        HttpContext context, ArrayBufferWriter<byte> records, BackupRecords? before = null)
+    /// <summary>Sends a page: its entries, and then the record that ends it.</summary>
+    private static async ValueTask SendAsync(HttpContext context, BackupRecords entries, BackupItem end)
     {
+        var last = new ArrayBufferWriter<byte>();
+        BackupCodec.Write(last, end);
         var response = context.Response;
         response.Headers.CacheControl = "no-cache";
         response.Headers.XContentTypeOptions = "nosniff";
         response.ContentType = Value.Binary;
-        response.ContentLength = (before?.Bytes ?? 0) + records.WrittenCount;
+        response.ContentLength = entries.Bytes + last.WrittenCount;
         if (context.Request.Method != "GET") return;
-        foreach (var piece in (before?.Pieces ?? []).Append(records.WrittenMemory))
+        foreach (var piece in entries.Pieces.Append(last.WrittenMemory))
             await SlowClients.SendAsync(context, piece);
     }
 
@@ -135,19 +133,9 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         }
     }
 
-    private ArrayBufferWriter<byte> Records(IEnumerable<BackupItem.Entry> entries, string? lastKey)
-    {
-        var records = new ArrayBufferWriter<byte>(1024);
-        var totals = new BackupTotals();
-        foreach (var entry in entries)
-        {
-            totals = totals.With(entry);
-            BackupCodec.Write(records, entry);
-        }
-        BackupItem end = lastKey is not null
-            ? new BackupItem.More(Cursor.Of(lastKey))
-            : new BackupItem.End(totals, engine.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        BackupCodec.Write(records, end);
-        return records;
-    }
+    /// <summary>The record that ends a page of a listing.</summary>
+    /// <param name="lastKey">The key after which the listing continues; null on the last page.</param>
+    private BackupItem EndOf(BackupRecords entries, string? lastKey) => lastKey is not null
+        ? new BackupItem.More(Cursor.Of(lastKey))
+        : new BackupItem.End(entries.Totals, engine.Time.GetUtcNow().ToUnixTimeMilliseconds());
 }

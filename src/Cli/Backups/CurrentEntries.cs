@@ -37,9 +37,9 @@ internal sealed class CurrentEntries(StoreClient client, ServerChoice servers)
             var target = $"/_/backup?from={Uri.EscapeDataString(left.Peek())}&to={Uri.EscapeDataString(last)}"
                 + $"&prefix={Uri.EscapeDataString(prefix)}&limit={left.Count}";
             if (target.Length > LongestTarget) break;
-            var reply = await client.SendAsync(servers, HttpBackupSource.Request(target), cancellation);
+            var reply = await client.SendAsync(servers, BackupPages.Request(target), cancellation);
             if (!reply.Succeeded) break; // the gets say why, if they fail too
-            var items = HttpBackupSource.ItemsOf(reply);
+            var items = BackupPages.ItemsOf(reply);
             var listed = items.OfType<BackupItem.Entry>().ToDictionary(entry => entry.Key.Text);
             var reached = items[^1] is BackupItem.End ? last : listed.Keys.Max(KeyOrder.Instance) ?? "";
             while (left.TryPeek(out var key)

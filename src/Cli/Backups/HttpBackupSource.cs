@@ -44,12 +44,12 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
         if (cursor is null) _reading = servers.StartingAt(servers.Servers[_cuts++ % servers.Servers.Count]);
         var limit = _snapshotPace?.PageKeys ?? Limits.PageKeys;
         var target = $"/_/backup?snapshot&limit={limit}{_histories}&cursor={cursor}";
-        var reply = await client.SendAsync(_reading ?? servers, Request(target), cancellation);
+        var reply = await client.SendAsync(_reading ?? servers, BackupPages.Request(target), cancellation);
         if (!reply.Succeeded && ProblemText.TypeOf(reply.Body) == "no-snapshot")
             return new SnapshotPage.Failed(ProblemText.Describe(reply));
         // A node of 0.3 ignores "snapshot": it answers with a page of a listing, and cannot read the cursor.
         if (reply.Status == 400 && cursor is not null) return new SnapshotPage.Failed(OldNodes);
-        var (records, last) = PageOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
+        var (records, last) = BackupPages.PageOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
         if (last is not BackupItem.SnapshotEnd end) return new SnapshotPage.Failed(OldNodes);
         _reading = servers.StartingAt(reply.Server);
         if (_snapshotPace is not null)
@@ -62,10 +62,10 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     {
         for (var cursor = ""; cursor is not null;)
         {
-            var request = Request($"/_/backup?limit={_listingPace.PageKeys}{_histories}&cursor={cursor}");
+            var request = BackupPages.Request($"/_/backup?limit={_listingPace.PageKeys}{_histories}&cursor={cursor}");
             var reply = await client.SendAndCheckAsync(
                 servers, request with { Application = application }, cancellation);
-            var items = ItemsOf(reply);
+            var items = BackupPages.ItemsOf(reply);
             yield return items.OfType<BackupItem.Entry>();
             cursor = (items[^1] as BackupItem.More)?.Cursor;
             await _listingPace.WaitAsync(items.Count - 1, reply.Body.Length, cancellation);
@@ -82,13 +82,13 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
     {
         // A node of 0.3 ignores "floor", and answers with a page.
-        var (request, why) = (Request("/_/backup?floor&limit=1"), OldNodes);
+        var (request, why) = (BackupPages.Request("/_/backup?floor&limit=1"), OldNodes);
         try
         {
             foreach (var server in servers.Servers)
             {
                 var reply = await client.SendAndCheckAsync(servers.StartingAt(server), request, cancellation);
-                if (ItemsOf(reply) is [BackupItem.Floor(var floor)]) return floor;
+                if (BackupPages.ItemsOf(reply) is [BackupItem.Floor(var floor)]) return floor;
             }
         }
         catch (CliException e)
@@ -99,24 +99,5 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
             $"The revision floor of this backup does not cover deleted keys ({why}): after a restore, their "
             + "revisions, ETags and fencing tokens may be issued again.");
         return null;
-    }
-
-    internal static KvRequest Request(string target) =>
-        new(HttpMethod.Get, target) { IsAnswer = BackupCodec.IsPage };
-
-    internal static List<BackupItem> ItemsOf(KvReply reply) => Read(reply, body => BackupCodec.ReadAll(body.Span));
-
-    private static (BackupRecords Entries, BackupItem End) PageOf(KvReply reply) => Read(reply, BackupRecords.OfPage);
-
-    private static T Read<T>(KvReply reply, Func<ReadOnlyMemory<byte>, T> read)
-    {
-        try
-        {
-            return read(reply.Body);
-        }
-        catch (FormatException e)
-        {
-            throw new CliException(ExitCode.Internal, $"{reply.Server.Name} sent a damaged answer: {e.Message}.");
-        }
     }
 }

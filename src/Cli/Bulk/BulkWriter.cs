@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using OrleansKv.Backups;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -16,16 +16,33 @@ internal static class BulkWriter
     private static readonly JsonWriterOptions Writing =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static void Write(IBufferWriter<byte> output, JsonElement entry)
+    /// <summary>Writes the line of one entry.</summary>
+    public static void Write(IBufferWriter<byte> output, BackupEntryView entry)
     {
-        if (TryCopy(output, entry)) return;
+        var isJson = entry.ContentType.SequenceEqual("application/json"u8) && Utf8.IsValid(entry.Value);
+        var value = isJson ? AsListed(entry.Value) : entry.Value;
+        var isJsonLine = isJson && !value.ContainsAny("\r\n"u8);
+        if (isJsonLine && entry.ExpiresAt == 0 && !JsonString.NeedsEscapes(entry.Key))
+        {
+            Copy(output, entry.Key, value);
+            return;
+        }
         using (var writer = new Utf8JsonWriter(output, Writing))
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");
-            writer.WriteRawValue(JsonString.Quote(entry.GetProperty("key").GetString()!));
-            WriteValue(writer, ValueJson.Read(entry)!);
-            if (ValueJson.Text(entry, "expiresAt") is { } at) writer.WriteString("expiresAt", at);
+            writer.WriteRawValue(JsonString.Quote(Encoding.UTF8.GetString(entry.Key)), skipInputValidation: true);
+            if (isJsonLine)
+            {
+                writer.WritePropertyName("value");
+                writer.WriteRawValue(value, skipInputValidation: true);
+            }
+            else
+            {
+                WriteValue(writer, new(value.ToArray(), Encoding.UTF8.GetString(entry.ContentType)));
+            }
+            if (entry.ExpiresAt != 0)
+                ValueJson.WriteExpiry(writer, DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt));
             writer.WriteEndObject();
         }
         output.Write("\n"u8);
@@ -40,23 +57,23 @@ internal static class BulkWriter
     }
 
     /// <summary>
-    /// The fast path for the usual entry, one line of JSON without an expiry: copies its key and value straight from
-    /// the listing. Returns false for other entries.
+    /// Returns a value of the JSON media type as a client reads it from GET /_/keys: without surrounding whitespace,
+    /// or as a string if it is malformed. Malformed JSON would otherwise corrupt its line.
     /// </summary>
-    private static bool TryCopy(IBufferWriter<byte> output, JsonElement entry)
+    private static ReadOnlySpan<byte> AsListed(ReadOnlySpan<byte> json)
     {
-        var key = JsonMarshal.GetRawUtf8Value(entry.GetProperty("key"u8));
-        var value = JsonMarshal.GetRawUtf8Value(entry.GetProperty("value"u8));
-        if (key.Contains((byte)'\\') || value.ContainsAny("\r\n"u8)
-            || !entry.TryGetProperty("contentType"u8, out var type) || !type.ValueEquals("application/json"u8)
-            || entry.TryGetProperty("encoding"u8, out _) || entry.TryGetProperty("expiresAt"u8, out _))
-            return false;
-        output.Write("{\"key\":"u8);
+        if (ValueJson.IsWellFormed(json)) return json.Trim(" \t\r\n"u8);
+        return Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(json, PlainEncoder.Instance).Value}\"");
+    }
+
+    /// <summary>The fast path for the usual entry: a key without escapes, one line of JSON, and no expiry.</summary>
+    private static void Copy(IBufferWriter<byte> output, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        output.Write("{\"key\":\""u8);
         output.Write(key);
-        output.Write(",\"value\":"u8);
+        output.Write("\",\"value\":"u8);
         output.Write(value);
         output.Write("}\n"u8);
-        return true;
     }
 
     /// <summary>
@@ -91,6 +108,9 @@ internal static class BulkWriter
 /// </summary>
 internal static class JsonString
 {
+    public static bool NeedsEscapes(ReadOnlySpan<byte> utf8) =>
+        utf8.ContainsAny((byte)'"', (byte)'\\') || utf8.ContainsAnyInRange((byte)0, (byte)0x1f);
+
     public static string Quote(string text)
     {
         var json = new StringBuilder(text.Length + 2).Append('"');

@@ -50,14 +50,13 @@ internal sealed class Export(
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
-        var query = new ListQuery(prefix, null, Limits.PageKeys);
-        await foreach (var page in client.PagesAsync(servers, query, values: true, cancellation, readsAhead: true))
+        await foreach (var page in BackupPages.ListAsync(client, servers, prefix, cancellation))
         {
-            foreach (var entry in KeyListing.EntriesOf(page)) BulkWriter.Write(lines, entry);
+            page.Visit(entry => BulkWriter.Write(lines, entry));
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;
             await stream.WriteAsync(written, cancellation);
             Interlocked.Add(ref _bytes, lines.WrittenCount);
-            Interlocked.Add(ref _entries, KeyListing.CountOf(page));
+            Interlocked.Add(ref _entries, page.Totals.Keys);
             lines.ResetWrittenCount();
         }
     }

@@ -114,26 +114,20 @@ internal sealed class StoreClient : IDisposable
         return reply.Succeeded ? reply : throw FailureOf(reply);
     }
 
-    /// <param name="readsAhead">The nodes read the next page while the caller works on this one.</param>
     /// <returns>Each page, valid until the next page is requested.</returns>
     /// <exception cref="CliException">A page could not be read.</exception>
     public async IAsyncEnumerable<JsonElement> PagesAsync(
-        ServerChoice choice, ListQuery query, bool values, [EnumeratorCancellation] CancellationToken cancellation,
-        bool readsAhead = false)
+        ServerChoice choice, ListQuery query, bool values, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        Task<KvReply>? next = null;
         do
         {
-            var reply = await (next ?? ReadAsync());
+            var reply = await SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
             using var page = JsonDocument.Parse(reply.Body, ValueJson.Deep);
             if (!KeyListing.Answers(query, page.RootElement)) throw CliException.Usage(KeyListing.NoRanges);
             query = query with { After = KeyListing.CursorOf(page.RootElement) };
-            if (readsAhead && query.After is not null) next = ReadAsync();
             yield return page.RootElement;
         }
         while (query.After is not null);
-
-        Task<KvReply> ReadAsync() => SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
     }
 
     public static CliException FailureOf(KvReply reply) =>

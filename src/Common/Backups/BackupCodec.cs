@@ -22,6 +22,8 @@ public static class BackupCodec
 
     private const int ShortestEntry = 1 + 8 + 8 + 2 + 1 + 2;
 
+    private const string NotAnEntry = "a record holds something that is not an entry";
+
     private static readonly long LastTime = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
@@ -180,9 +182,17 @@ public static class BackupCodec
             throw new FormatException("the checksum of a record is wrong");
     }
 
-    private static void Write(IBufferWriter<byte> to, BackupItem.Entry entry) => WriteEntry(
-        to, Strict.GetBytes(entry.Key.Text), Strict.GetBytes(entry.Value.ContentType), entry.Value.Bytes.Span,
-        entry.Revision, entry.ExpiresAt, entry.History.Span, entry.IsDeleted);
+    private static void Write(IBufferWriter<byte> to, BackupItem.Entry entry)
+    {
+        // Keys and media types are limited in length, so both fit on the stack.
+        Span<byte> key = stackalloc byte[Strict.GetByteCount(entry.Key.Text)];
+        Span<byte> type = stackalloc byte[Strict.GetByteCount(entry.Value.ContentType)];
+        Strict.GetBytes(entry.Key.Text, key);
+        Strict.GetBytes(entry.Value.ContentType, type);
+        WriteEntry(
+            to, key, type, entry.Value.Bytes.Span, entry.Revision, entry.ExpiresAt, entry.History.Span,
+            entry.IsDeleted);
+    }
 
     internal static void WriteEntry(
         IBufferWriter<byte> to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> type, ReadOnlySpan<byte> value,
@@ -226,42 +236,61 @@ public static class BackupCodec
 
     private static BackupItem.Entry ReadEntry(ReadOnlySpan<byte> content)
     {
-        var (revision, expiresAt) = (NumberAt(content, 1), NumberAt(content, 9));
-        var rest = content[17..];
-        var key = Take(ref rest, Limits.KeyBytes);
-        var type = Take(ref rest, Limits.ContentTypeBytes);
-        var history = (Kind)content[0] == Kind.Entry ? default : TakeHistory(ref rest);
+        var entry = ViewEntry(content);
+        var key = Strict.GetString(entry.Key);
         var isKey = Applications.IsStoredKey(key)
             ? Key.TryCreateAny(key, out var valid, out _)
             : Key.TryCreateExisting(key, out valid, out _);
-        if (!isKey || rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
-            throw new FormatException("a record holds something that is not an entry");
-        return new(valid, new(rest.ToArray(), type), revision, expiresAt)
+        if (!isKey) throw new FormatException(NotAnEntry);
+        var value = new Value(entry.Value.ToArray(), Strict.GetString(entry.ContentType));
+        return new(valid, value, entry.Revision, entry.ExpiresAt)
         {
-            History = history,
+            History = entry.History.IsEmpty ? ReadOnlyMemory<byte>.Empty : new(entry.History.ToArray()),
             IsDeleted = (Kind)content[0] == Kind.DeletedWithHistory,
+        };
+    }
+
+    /// <summary>Finds the fields in the content of an entry's record, without copying them.</summary>
+    internal static BackupEntryView ViewEntry(ReadOnlySpan<byte> content)
+    {
+        var revision = NumberAt(content, 1);
+        var expiresAt = NumberAt(content, 9);
+        var rest = content[17..];
+        var key = TakeText(ref rest, Limits.KeyBytes);
+        var type = TakeText(ref rest, Limits.ContentTypeBytes);
+        var history = (Kind)content[0] == Kind.Entry ? default : TakeHistory(ref rest);
+        if (rest.Length > Limits.ValueBytes || revision == 0 || expiresAt > LastTime)
+            throw new FormatException(NotAnEntry);
+        return new()
+        {
+            Key = key,
+            ContentType = type,
+            Value = rest,
+            Revision = revision,
+            ExpiresAt = expiresAt,
+            History = history,
         };
     }
 
     /// <summary>
     /// Removes the history from the end of a record and returns it. The last four bytes give its length.
     /// </summary>
-    private static ReadOnlyMemory<byte> TakeHistory(ref ReadOnlySpan<byte> rest)
+    private static ReadOnlySpan<byte> TakeHistory(scoped ref ReadOnlySpan<byte> rest)
     {
         var end = rest.Length - sizeof(int);
         var length = end < 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest[end..]);
         if (length < 1 || length > end) throw new FormatException("a history in a record has an impossible length");
-        var history = rest[(end - length)..end].ToArray();
+        var history = rest[(end - length)..end];
         rest = rest[..(end - length)];
         return history;
     }
 
-    private static string Take(ref ReadOnlySpan<byte> rest, int longest)
+    private static ReadOnlySpan<byte> TakeText(scoped ref ReadOnlySpan<byte> rest, int longest)
     {
         var length = rest.Length < 2 ? int.MaxValue : BinaryPrimitives.ReadUInt16LittleEndian(rest);
         if (length > longest || length > rest.Length - 2)
             throw new FormatException("a text in a record has an impossible length");
-        var text = Strict.GetString(rest.Slice(2, length));
+        var text = rest.Slice(2, length);
         rest = rest[(2 + length)..];
         return text;
     }

@@ -67,6 +67,14 @@ public sealed class BackupRecords
         return entries;
     }
 
+    /// <summary>Passes each entry to a function, in order and without decoding it.</summary>
+    public void Visit(Action<BackupEntryView> visit)
+    {
+        foreach (var piece in Pieces)
+            for (var rest = piece.Span; !rest.IsEmpty;)
+                visit(BackupCodec.ViewEntry(BackupCodec.Take(ref rest)[BackupCodec.HeadBytes..]));
+    }
+
     private void Count(long revision, bool isDeleted, bool hasHistory) =>
         (Totals, HasHistories) = (Totals + new BackupTotals(isDeleted ? 0 : 1, revision), HasHistories || hasHistory);
 

@@ -125,7 +125,7 @@ internal static class ValueJson
     /// Whether the bytes are valid JSON. A value that was not stored over HTTP may have the JSON media type without
     /// being JSON, and would corrupt the response.
     /// </summary>
-    private static bool IsWellFormed(ReadOnlySpan<byte> bytes)
+    public static bool IsWellFormed(ReadOnlySpan<byte> bytes)
     {
         try
         {

@@ -1,9 +1,11 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
+using OrleansKv.Backups;
 
 namespace OrleansKv.Cli.Tests.Support;
 
@@ -23,6 +25,7 @@ internal sealed class FakeApi(string node, FakeStore store)
         if (path == "/_/cluster") await SendAsync(context, 200, Status());
         else if (path == "/_/health/ready") await SendAsync(context, 200, "{\"status\":\"ready\"}");
         else if (path == "/_/keys") await ListAsync(context);
+        else if (path == "/_/backup" && context.Request.Query.ContainsKey("prefix")) await ListRecordsAsync(context);
         else if (path == "/_/watch") await FakeWatch.AnswerAsync(context, store);
         else if (path == "/_/batch") await FakePosts.BatchAsync(context, store);
         else if (path == "/_/key" && method == "POST") await FakePosts.OperationAsync(context, store);
@@ -46,6 +49,13 @@ internal sealed class FakeApi(string node, FakeStore store)
         context.Response.ContentType = status < 300 ? "application/json" : "application/problem+json";
         context.Response.ContentLength = Encoding.UTF8.GetByteCount(json);
         await context.Response.WriteAsync(json);
+    }
+
+    public static async Task SendRecordsAsync(HttpContext context, ReadOnlyMemory<byte> records)
+    {
+        context.Response.ContentType = Value.Binary;
+        context.Response.ContentLength = records.Length;
+        await context.Response.Body.WriteAsync(records);
     }
 
     private string Status() => JsonSerializer.Serialize(
@@ -124,17 +134,36 @@ internal sealed class FakeApi(string node, FakeStore store)
     private Task ListAsync(HttpContext context)
     {
         var query = context.Request.Query;
+        var (entries, cursor) = PageOf(query);
+        var shown = string.Join(',', entries.Select(e => Object(e.Key, e.Value, query["values"] == "true")));
+        return SendAsync(context, 200, $"{{\"keys\":[{shown}],\"cursor\":{JsonSerializer.Serialize(cursor)}}}");
+    }
+
+    private Task ListRecordsAsync(HttpContext context)
+    {
+        var (entries, cursor) = PageOf(context.Request.Query);
+        var records = new ArrayBufferWriter<byte>();
+        foreach (var (key, entry) in entries)
+        {
+            var value = new Value(entry.Bytes, entry.Type);
+            var expiresAt = entry.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0;
+            BackupCodec.Write(records, new BackupItem.Entry(Key.From(key), value, entry.Revision, expiresAt));
+        }
+        BackupItem end = cursor is null ? new BackupItem.End(default, 0) : new BackupItem.More(cursor);
+        BackupCodec.Write(records, end);
+        return SendRecordsAsync(context, records.WrittenMemory);
+    }
+
+    private (IEnumerable<KeyValuePair<string, FakeEntry>> Entries, string? Cursor) PageOf(IQueryCollection query)
+    {
         var prefix = query["prefix"].ToString();
         var after = Encoding.UTF8.GetString(Base64Url.DecodeFromChars(query["cursor"].ToString()));
         bool Wanted(string key) =>
             key.StartsWith(prefix, StringComparison.Ordinal) && string.CompareOrdinal(key, after) > 0;
         var found = store.Entries.Where(e => Wanted(e.Key))
             .OrderBy(e => e.Key, StringComparer.Ordinal).Take(Page + 1).ToList();
-        var shown = found.Take(Page).Select(e => Object(e.Key, e.Value, query["values"] == "true"));
-        var cursor = found.Count > Page
-            ? $"\"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(found[Page - 1].Key))}\""
-            : "null";
-        return SendAsync(context, 200, $"{{\"keys\":[{string.Join(',', shown)}],\"cursor\":{cursor}}}");
+        var cursor = found.Count > Page ? Base64Url.EncodeToString(Encoding.UTF8.GetBytes(found[Page - 1].Key)) : null;
+        return (found.Take(Page), cursor);
     }
 
     public static string Object(string key, FakeEntry entry, bool withValue)

@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.Encodings.Web;
 
-namespace OrleansKv.Api.Http;
+namespace OrleansKv;
 
 /// <summary>
 /// Escapes only what JSON requires: the framework's relaxed encoder still writes an emoji as two escapes. This is
 /// safe because answers are never part of a page, and their headers do not let a browser treat them as one.
 /// </summary>
-internal sealed class PlainEncoder : JavaScriptEncoder
+public sealed class PlainEncoder : JavaScriptEncoder
 {
     public static readonly PlainEncoder Instance = new();
 
