@@ -85,6 +85,55 @@ public sealed class AuthTests : RespTest
         Assert.Equal("+OK | :0", await admin.AskAsync("AUTH admin", "PUBLISH +secret x"));
     }
 
+    /// <remarks>Other databases than 0 are flushed key by key, which the engine allows to any writer.</remarks>
+    [Fact]
+    public async Task A_writer_flushes_no_database()
+    {
+        _system.Add(("writer", Role.Write, []));
+        var client = await ConnectAsync(await SecuredAsync());
+        await client.AskAsync("AUTH writer", "SELECT 1", "SET k v");
+        foreach (var command in new[] { "flushdb", "flushall" })
+            Assert.Equal(
+                $"-NOPERM User writer has no permissions to run the '{command}' command | :1",
+                await client.AskAsync(command, "EXISTS k"));
+    }
+
+    [Fact]
+    public async Task A_command_with_a_forbidden_key_is_not_queued()
+    {
+        var client = await ConnectAsync(await SecuredAsync());
+        await client.AskAsync("AUTH app", "MULTI", "SET app/a v");
+        Assert.StartsWith("-NOPERM", await client.AskAsync("SET k v"));
+        Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
+    }
+
+    [Fact]
+    public async Task Reports_name_only_the_databases_and_channels_that_the_token_may_read()
+    {
+        var node = await SecuredAsync();
+        var admin = await ConnectAsync(node);
+        await admin.AskAsync("AUTH admin", "SELECT 1", "SET k v");
+        Assert.Contains("db1:", await admin.AskAsync("INFO keyspace"));
+        await admin.AskAsync("SUBSCRIBE app/news", "SUBSCRIBE secret");
+
+        var client = await ConnectAsync(node);
+        Assert.Equal("+OK | *1 $8 app/news", await client.AskAsync("AUTH app", "PUBSUB CHANNELS"));
+        Assert.DoesNotContain("db1:", await client.AskAsync("INFO keyspace"));
+    }
+
+    [Fact]
+    public async Task Notifications_end_when_their_token_is_created_again_for_other_keys()
+    {
+        var subscriber = await ConnectAsync(await SecuredAsync());
+        Watch.Tell(new(WatchKind.Ready, "t"));
+        Assert.EndsWith(":1", await subscriber.AskAsync("AUTH reader", "SUBSCRIBE __keyspace@0__:k"));
+        await _system.CompareAndSetAsync(TokenTable.Name, new TokenTable([]).ToValue()!, 1, default);
+        _system.Add(("reader", Role.Read, ["app/"]));
+        _time.Advance(TokenCache.MaxAge + TimeSpan.FromSeconds(1));
+        Watch.Tell(new(WatchKind.Put, "t", Key.From("k")));
+        Assert.Equal(RespClient.Closed, await subscriber.ReadAsync());
+    }
+
     [Fact]
     public async Task A_flush_is_in_the_audit_log()
     {

@@ -191,6 +191,22 @@ public sealed class AuthorizationTests : SecuredTest
         Assert.Equal(["app/1"], await FoundAsync("app-reader"));
     }
 
+    [Fact]
+    public async Task The_status_names_a_stuck_lock_only_to_a_reader_of_all_keys()
+    {
+        View.Status = View.Status with { StuckLock = "The key 'secret' is locked" };
+        Assert.Contains("secret", (await SendAsync("reader", "GET", "/_/cluster")).Is(200).Text);
+        Assert.DoesNotContain("secret", (await SendAsync("app-reader", "GET", "/_/cluster")).Is(200).Text);
+    }
+
+    /// <remarks>The report bypasses the engine, so only its route checks the prefix.</remarks>
+    [Fact]
+    public async Task Only_a_reader_of_all_keys_may_report_a_backup()
+    {
+        (await SendAsync("reader", "POST", "/_/backup?keys=1")).Is(204);
+        (await SendAsync("app-writer", "POST", "/_/backup?keys=1")).Is(403);
+    }
+
     private async Task<IEnumerable<string?>> FoundAsync(string token) =>
         (await SendAsync(token, "GET", "/_/cluster")).Json.GetProperty("verification").GetProperty("found")
             .EnumerateArray().Select(key => key.GetProperty("key").GetString());

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>Ends every call as the test says, and records the calls.</summary>
@@ -12,6 +14,9 @@ public sealed class ScriptedStore : IKeyValueStore
     public Queue<ListResult> Pages { get; } = [];
 
     public Change? LastChange { get; private set; }
+
+    /// <summary>The retries that the engine has passed on for the retry log.</summary>
+    public ConcurrentQueue<Change> NotedRetries { get; } = [];
 
     public Exception? Failure { get; set; }
 

@@ -31,6 +31,14 @@ public static class TestEngine
             Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, change, cancellationToken);
 
+        public ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
+        {
+            if (store is ScriptedStore scripted)
+                foreach (var change in changes)
+                    scripted.NotedRetries.Enqueue(change);
+            return ValueTask.CompletedTask;
+        }
+
         public TimeSpan Grace => TimeSpan.FromMinutes(10);
 
         public ValueTask<WriteResult> TransactAsync(
