@@ -77,11 +77,13 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         if (status.StuckLock is not null && !caller.Allows(new(Role.Read, "")))
             status = status with { StuckLock = "A key stays locked; a token for all keys shows which" };
         return caller is { Prefixes.Count: > 0 } && status.Verification is { Found.Count: > 0 } last
-            ? status with
-            {
-                Verification = last with { Found = [.. last.Found.Where(f => caller.Allows(new(Role.Read, f.Key)))] },
-            }
+            ? status with { Verification = last with { Found = [.. last.Found.Where(MayRead)] } }
             : status;
+
+        // A difference has the stored name of its key. Those of system and application keys begin with "_/", but a
+        // grant for the prefix "_" covers only ordinary keys.
+        bool MayRead(KeyDifference found) =>
+            Key.TryCreateExisting(found.Key, out _, out _) && caller.Allows(new(Role.Read, found.Key));
     }
 
     public async ValueTask<Problem?> ChangeAsync(ApiRequest request)

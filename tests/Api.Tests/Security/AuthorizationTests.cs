@@ -192,6 +192,16 @@ public sealed class AuthorizationTests : SecuredTest
     }
 
     [Fact]
+    public async Task The_status_names_no_key_of_an_application_to_a_token_for_ordinary_keys()
+    {
+        Settings.Add(("underscore", Role.Read, ["_"]));
+        KeyDifference[] found = [new("_/apps/shop/k", ["B"]), new("_/tokens", ["B"]), new("_k", ["B"])];
+        View.Status = View.Status with { Verification = new(default, null, 1, 9, 3, 3, found, null) };
+        Assert.Equal(["_/apps/shop/k", "_/tokens", "_k"], await FoundAsync("reader"));
+        Assert.Equal(["_k"], await FoundAsync("underscore"));
+    }
+
+    [Fact]
     public async Task The_status_names_a_stuck_lock_only_to_a_reader_of_all_keys()
     {
         View.Status = View.Status with { StuckLock = "The key 'secret' is locked" };
