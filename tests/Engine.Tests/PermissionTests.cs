@@ -28,6 +28,8 @@ public sealed class PermissionTests : IDisposable
         ["clear"] = Needs(Role.Admin, null, (e, c) => e.ClearAsync(c, 0, default)),
 
         ["push"] = Needs(Role.Write, Prefix, (e, c) => e.Sequences.PushAsync(c, Key.From(Prefix), Put)),
+        ["get the last position"] = Needs(
+            Role.Read, Prefix, (e, c) => e.ReadTogetherAsync(c, [Key.From("_sequences/" + Prefix)], default)),
         ["take"] = Needs(Role.Write, Prefix, (e, c) => e.TakeAsync(c, Query, null, _ => 0, default)),
         ["take once"] = Needs(
             Role.Write, Prefix, (e, c) => e.TakeAsync(c, Query, new Idempotency("id"), _ => 0, default)),
