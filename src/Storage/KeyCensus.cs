@@ -32,6 +32,11 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
         ? new(1, LocksOf(entry), HashOf(key, Ballot.None, 0), 0)
         : new(0, LocksOf(entry), HashOf(key, accepted, 0), 0);
 
+    /// <summary>One row's contribution to <see cref="Heads"/>; 0 if the row has accepted nothing.</summary>
+    /// <param name="epoch">The clear epoch of the row's entry.</param>
+    public static UInt128 HashOfHead(Key key, Ballot accepted, long epoch) =>
+        accepted.IsNone ? UInt128.Zero : HashOf(key, accepted, epoch);
+
     /// <summary>Computes the counts and hash sums by reading all rows, a page at a time.</summary>
     /// <returns>Null if it had to stop.</returns>
     public static KeyCensus? Of(IRows rows, Func<bool>? mustStop = null)

@@ -60,4 +60,33 @@ internal static class FillScenarios
         stage.ChangeTo('A', "DEF");
         if (stage.Write('D', key, 1) <= revision) throw new Violation(key, "a revision is used again");
     }
+
+    /// <summary>Stores enough keys for censuses to be predicted from the last 16 changes (rule R160).</summary>
+    private static void FillForCensuses(Stage stage)
+    {
+        stage.World.KnowsCensuses = true;
+        for (var i = 0; i < 260; i++) stage.Write('B', Key.From($"m{i}"), 1);
+        stage.Pass(1000);
+        foreach (var node in stage.World.Nodes)
+        {
+            node.Host!.Driver.PageRows = 16;
+            node.Host.CatchUp.PageRows = 16;
+        }
+    }
+
+    /// <summary>Stores the first value of a key at some replicas, and lets the others' catch-up pass it by.</summary>
+    private static void WriteOnlyTo(Stage stage, string names, Key key, int value)
+    {
+        var term = new Ballot(1_000_000, stage[names[0]].Id, 1, 0);
+        var write = new Proposal(Change.Set(stage.World.NewId(), Attempt.ValueOf(value)), long.MaxValue);
+        var entry = Batch.Apply(Entry.Unwritten(1, 0), [write]).Entry;
+        stage.World.HidesChanges = true;
+        stage.Deliver(new Request.Prepare(key, 1, term), names);
+        stage.Deliver(new Request.Accept(key, 1, term.Next(), entry), names);
+        stage.Pass(1000);
+        stage.World.HidesChanges = false;
+    }
+
+    private static bool ScansRows(PeerRequest request) =>
+        request is PeerRequest.Heads { MayCoverAll: false } or PeerRequest.Copy or PeerRequest.HandOver;
 }

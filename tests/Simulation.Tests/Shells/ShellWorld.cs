@@ -60,6 +60,9 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: catch-up finds nothing. Safety must not depend on it.</summary>
     public bool HidesChanges { get; set; }
 
+    /// <summary>For scenarios: every disk knows the digest of all its rows, whatever the seed.</summary>
+    public bool KnowsCensuses { get; set; }
+
     /// <summary>For scenarios: the requests between nodes that fail.</summary>
     public Func<PeerRequest, bool>? Loses { get; set; }
 

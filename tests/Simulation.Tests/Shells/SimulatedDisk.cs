@@ -193,7 +193,8 @@ internal sealed class SimulatedStore(
     public IReadOnlyList<Key> Scan(KeySpan span, bool descending, int limit) => content.Scan(span, descending, limit);
 
     /// <summary>With most seeds it is not known, so that ranges are compared too.</summary>
-    public UInt128? TryGetAllHeads() => world.Plan.Seed % 3 == 0 ? content.TryGetAllHeads() : null;
+    public UInt128? TryGetAllHeads() =>
+        world.KnowsCensuses || world.Plan.Seed % 3 == 0 ? content.TryGetAllHeads() : null;
 
     public IStoreSnapshot Snapshot() => content.Snapshot();
 

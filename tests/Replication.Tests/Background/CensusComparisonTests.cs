@@ -1,0 +1,92 @@
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
+using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>A compares itself with B. Both have equal rows, enough for windows of two and eight changes.</summary>
+/// <remarks>docs/internals/protocol/replicas.md, rule R160.</remarks>
+public sealed class CensusComparisonTests : IDisposable
+{
+    private const int Keys = 200;
+
+    private readonly Bench _bench = new();
+    private readonly Replica _replica;
+
+    public CensusComparisonTests()
+    {
+        _replica = new(Own, e => throw e);
+        Own.PutAll(Samples.Keys(Keys), 2, "x");
+        Peer.Store.PutAll(Samples.Keys(Keys), 2, "x");
+    }
+
+    private MemoryStore Own => _bench.Links[0].Store;
+
+    private InstantLink Peer => _bench.Links[1];
+
+    public void Dispose() => _replica.Dispose();
+
+    [Fact]
+    public async Task Updated_deleted_and_new_keys_differ_and_a_promise_does_not()
+    {
+        Peer.Store.Put(Samples.Key(1), Samples.Accepted(3, "y"));
+        Peer.Store.Put(Samples.Key(2), Samples.Accepted(3, text: null));
+        Peer.Store.Put(Samples.Key(Keys), Samples.Accepted(3, "y"));
+        Peer.Store.Put(Samples.Key(Keys + 1), Samples.PromisedOnly(3));
+        await AssertDifferencesAsync(1, 2, Keys);
+    }
+
+    [Fact]
+    public async Task A_change_after_the_census_does_not_spoil_the_match()
+    {
+        Peer.Store.PutAll([Samples.Key(1)], 3, "y");
+        Peer.Instead = request =>
+        {
+            if (request is PeerRequest.Changes) Peer.Store.PutAll([Samples.Key(2)], 3, "y");
+            return null;
+        };
+        await AssertDifferencesAsync(1);
+    }
+
+    [Fact]
+    public async Task A_busy_peer_is_followed_until_it_has_an_entry_that_it_missed()
+    {
+        Own.PutAll([Samples.Key(1)], 3, "y");
+        var probes = 0;
+        Peer.Instead = request =>
+        {
+            if (request is not PeerRequest.Heads) return null;
+            probes++;
+            Peer.Store.PutAll([Samples.Key(2)], 2 + probes, "z");
+            if (probes == 3) Peer.Store.PutAll([Samples.Key(1)], 3, "y");
+            return null;
+        };
+        await AssertDifferencesAsync(2);
+    }
+
+    [Theory]
+    [InlineData(0), InlineData(1)]
+    public async Task Nothing_is_concluded_if_either_replica_lacks_an_old_key(int lacking)
+    {
+        _bench.Links[lacking].Store.Damage(Samples.Key(1), null);
+        Peer.Store.PutAll([Samples.Key(2)], 3, "y");
+        Assert.Null(await CompareAsync());
+    }
+
+    private async Task AssertDifferencesAsync(params int[] expected)
+    {
+        var found = await CompareAsync();
+        Assert.NotNull(found);
+        Assert.Equal(expected.Select(number => Samples.Key(number)), found.Select(row => row.Key));
+    }
+
+    private Task<List<ChangedKey>?> CompareAsync()
+    {
+        var request = new PeerRequest.Heads(null, Keys) { MayCoverAll = true };
+        var answer = HandoverScan.Heads(Peer.Store, request);
+        var comparison = new CensusComparison(_replica, _bench.Cluster, request, firstWindow: 2);
+        return _bench.PassUntilAsync(comparison.FindDifferencesAsync([(Peer, answer)], default));
+    }
+}
