@@ -25,6 +25,9 @@ internal sealed class SortedCopy(
     private int _triesOfAll = PeerRequest.Heads.TriesOfAll;
     private long _configuration;
 
+    /// <summary>Whether a <see cref="CensusComparison"/> has failed, so that ranges must be compared.</summary>
+    private bool _needsRanges;
+
     /// <summary>Rows in one page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
 
@@ -52,7 +55,13 @@ internal sealed class SortedCopy(
             var asking = AskAsync(request);
             var own = HandoverScan.Heads(replica.Store, request).Of;
             if (await asking.WaitAsync(cancellation) is not PeerReply.Heads theirs) return null;
-            if (request.MayCoverAll && theirs.Of != own) continue;
+            if (request.MayCoverAll && theirs.Of != own)
+            {
+                if (await FindDifferencesAsync(request, theirs, cancellation) is not { } differing) continue;
+
+                // The peer's changes count as examined only once the keys that differ are stored here (rule R160).
+                return await fetch(differing, cancellation) ? theirs.LastChange : null;
+            }
             var isEqualToTheEnd = theirs.Of == own && own.Last is null;
             if (_began is null && !theirs.IsSorted && !isEqualToTheEnd) return 0;
 
@@ -64,6 +73,22 @@ internal sealed class SortedCopy(
             else if (!await CopyAsync(theirs.Of.Last, cancellation)) return null;
         }
         return _began;
+    }
+
+    /// <summary>Finds the peer's rows that differ from this replica's without a scan; null if that fails.</summary>
+    private async Task<List<ChangedKey>?> FindDifferencesAsync(
+        PeerRequest.Heads request, PeerReply.Heads theirs, CancellationToken cancellation)
+    {
+        // Only a new disk predicts censuses. It is not sealed before it is filled.
+        if (!replica.Store.State.Seal.IsNone) return null;
+
+        // A disk of large records is not scanned anyway, and looking up its rows would read their values.
+        if (_needsRanges || !theirs.IsSorted) return null;
+        var comparison = new CensusComparison(
+            replica, cluster, request with { ConfigurationEpoch = _configuration }, PageRows);
+        var differing = await comparison.FindDifferencesAsync([(link, theirs)], cancellation);
+        _needsRanges = differing is null;
+        return differing;
     }
 
     /// <summary>Copies pages up to a key, and beyond it for as long as most of their rows are missing here.</summary>

@@ -34,6 +34,7 @@ public sealed class SortedCopyTests : IDisposable
     [Fact]
     public async Task Whatever_both_replicas_hold_this_one_ends_with_the_newer_entry_of_each_key()
     {
+        HideChanges();
         for (var seed = 1; seed <= 30; seed++)
         {
             var random = new Random(seed);
@@ -69,11 +70,37 @@ public sealed class SortedCopyTests : IDisposable
     [Fact]
     public async Task Only_the_range_with_a_difference_is_copied()
     {
+        HideChanges();
         Own.PutAll(Samples.Keys(Keys), 2, "x");
         Peer.Store.PutAll([Samples.Key(77)], 3, "y");
         await Make().RunAsync(0, default);
         Assert.Equal(PeerRequest.Heads.Pages, Pages);
         Assert.Equal(Ballots(Peer.Store), Ballots(Own));
+    }
+
+    [Fact]
+    public async Task A_peer_that_differs_only_by_writes_in_flight_is_not_scanned()
+    {
+        Own.PutAll(Samples.Keys(Keys), 2, "x");
+        var revision = 2;
+        Peer.Instead = request =>
+        {
+            if (request is PeerRequest.Heads) Peer.Store.PutAll([Samples.Key(77)], ++revision, "y");
+            return null;
+        };
+        Assert.Equal(Keys + 1, await Make(settles: true).RunAsync(0, default).Soon());
+        Assert.Equal(Samples.Key(77), Assert.Single(_left));
+        Assert.All(Peer.Requests.OfType<PeerRequest.Heads>(), request => Assert.True(request.MayCoverAll));
+        Assert.Equal(0, Pages);
+    }
+
+    [Fact]
+    public async Task Nothing_counts_as_examined_while_a_differing_key_cannot_be_fetched()
+    {
+        Own.PutAll(Samples.Keys(Keys), 2, "x");
+        Peer.Store.PutAll([Samples.Key(77)], 3, "y");
+        Assert.Null(await Make().RunAsync(0, default).Soon());
+        Assert.Equal(Samples.Key(77), Assert.Single(_left));
     }
 
     [Fact]
@@ -108,6 +135,10 @@ public sealed class SortedCopyTests : IDisposable
 
     private static IEnumerable<Ballot> Ballots(MemoryStore store) =>
         Samples.Keys(Keys + 9).Select(key => store.Read(key)?.Accepted ?? Ballot.None);
+
+    /// <summary>Keeps the peer's census from being predicted, so that ranges are compared.</summary>
+    private void HideChanges() =>
+        Peer.Instead = request => request is PeerRequest.Changes ? new PeerReply.Changes([]) : null;
 
     /// <param name="settles">Whether a page with a refused row counts as done.</param>
     private SortedCopy Make(bool settles = false) =>

@@ -87,6 +87,8 @@ internal static class VoterChangeMutants
             typeof(SortedCopy), "RunAsync", "_began ??=", "_began =")),
         In("changes-behind-copy", "a copy in key order skips deleted keys", new(
             typeof(HandoverScan), "Copy", "!row.Accepted.IsNone", "store.Read(row.Key)?.Entry?.Value != null")),
+        In("recent-key-copied", "a copy skips the keys in which censuses differ", new(
+            typeof(SortedCopy), "RunAsync", "fetch(differing,", "fetch([],")),
         In("same-keys", "a digest leaves out the ballots", new(
             typeof(HandoverScan), "Heads", "EntryCodec.Write(bytes, head.Accepted);", "")),
         In("same-keys", "one digest proves a range", new(

@@ -35,6 +35,27 @@ internal static class FillScenarios
             () => keys.All(key => stage['B'].Disk.Content.Read(key)?.Accepted == source.Read(key)!.Accepted));
     }
 
+    /// <summary>
+    /// D is filled from A and B, and then meets C, which alone has a recent entry. D fetches it without a scan (R160).
+    /// </summary>
+    public static void RecentKeyIsCopied(Stage stage)
+    {
+        var key = Key.From("recent");
+        FillForCensuses(stage);
+        stage.World.HoldsHandovers = true;
+        stage.World.Cut(stage['C'].Id, stage['D'].Id);
+        stage.Begin('A', VoterChange.To(Stage.Set("ABCD")));
+        stage.Until("D has copied A and B", () => HasCopied('A') && HasCopied('B'));
+        stage.Pass(1000);
+        WriteOnlyTo(stage, "C", key, 2);
+        stage.World.Loses = ScansRows;
+        stage.World.Heal();
+        stage.Until("D has copied C without a scan", () => HasCopied('C'));
+        if (stage['D'].Disk.Content.Read(key)?.Entry is null) throw new Violation(key, "D has skipped an entry of C");
+
+        bool HasCopied(char peer) => stage['D'].Disk.Content.Progress(stage[peer].Id, stage[peer].Disk.Id) > 0;
+    }
+
     /// <summary>A has missed a write, and becomes the only voter.</summary>
     public static void SameKeysUnderOtherBallots(Stage stage)
     {

@@ -30,6 +30,7 @@ internal static class VoterChangeScenarios
             ["begun-by-release"] = (3, BegunByRelease),
             ["busy-nodes-leave"] = (3, BusyNodesLeave),
             ["changes-behind-copy"] = (1, FillScenarios.ChangesBehindTheCopy),
+            ["recent-key-copied"] = (3, FillScenarios.RecentKeyIsCopied),
             ["same-keys"] = (3, FillScenarios.SameKeysUnderOtherBallots),
             ["equal-digests"] = (3, FillScenarios.EqualDigests),
             ["among-older-nodes"] = (3, UpgradeScenarios.AmongOlderNodes),
