@@ -2,20 +2,25 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Hands the keys over during a change of voters: makes sure that a majority of the old and of the new voters holds
-/// each key's chosen entry (rules R74 and R75). Progress is not stored, so another node or configuration starts again
-/// from the first key.
+/// each key's chosen entry (rules R74, R75 and R161). Progress is not stored, so another node or configuration starts
+/// again from the first key.
 /// </summary>
 /// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
-internal sealed class Handover(ClusterContext cluster, ClusterConfiguration joint, Func<Key, Task<bool>> repair)
+internal sealed class Handover(
+    ClusterContext cluster, Replica replica, ClusterConfiguration joint, Func<Key, Task<bool>> repair,
+    CancellationToken stop)
 {
     /// <summary>The most repairs that run in parallel. Each may carry 1 MiB.</summary>
     private const int Parallel = 16;
+
+    private const string RepairFailed = "a key could not be written to both majorities";
 
     private readonly Quorum _quorum = joint.ToQuorum();
     private Floor? _seal;
@@ -25,6 +30,12 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
 
     /// <summary>The digest of the range that is being proven key by key, because the replicas differ in it.</summary>
     private HeadDigest? _disputed;
+
+    /// <summary>Whether a <see cref="CensusComparison"/> has failed, so that ranges must be compared.</summary>
+    private bool _needsRanges;
+
+    /// <summary>The keys that are left to repair after censuses have proven all others; null until then.</summary>
+    private Queue<Key[]>? _unproven;
 
     /// <summary>Rows of each replica in one page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
@@ -40,6 +51,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
     /// <returns>Why the step must be retried; null if it succeeded.</returns>
     public async Task<string?> StepAsync()
     {
+        if (_unproven is not null) return await RepairNextAsync(_unproven);
+
         // The seal passes the old voters' promises on to the new voters, which could otherwise accept an unfinished
         // write that a later one has superseded (rule R74).
         if ((_seal ??= await SurveyAsync()) is not { } seal)
@@ -53,17 +66,66 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var request = new PeerRequest.Heads(_after, PeerRequest.Heads.Pages * PageRows, seal)
         {
             ConfigurationEpoch = joint.ConfigurationEpoch,
-            MayCoverAll = _after is null && _triesOfAll-- > 0,
+            MayCoverAll = _after is null && _triesOfAll > 0,
         };
         var answers =
-            await Majority.AskAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
-        if (answers is not [{ Of: var first }, ..]) return NoAnswer;
+            await Majority.AskEachAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
+        if (answers is not [{ Answer.Of: var first }, ..]) return NoAnswer;
+        if (request.MayCoverAll) _triesOfAll--;
 
         // Equal digests mean that both majorities hold the same ballots, which proves the whole range (rule R75).
-        if (answers.All(answer => answer.Of == first)) Advance(first.Rows, first.Last);
+        if (answers.All(reply => reply.Answer.Of == first)) Advance(first.Rows, first.Last);
         else if (!request.MayCoverAll) _disputed = first;
+        else if (!_needsRanges) await CompareCensusesAsync(request, answers);
         return null;
     }
+
+    /// <summary>Tries to prove all keys but the recently changed ones, without a scan (rule R161).</summary>
+    /// <param name="answers">The answers of a majority of both sets of voters, which have stored the seal.</param>
+    private async Task CompareCensusesAsync(
+        PeerRequest.Heads request, IReadOnlyList<(NodeId From, PeerReply.Heads Answer)> answers)
+    {
+        var links = cluster.Replicas.LinksOf(_quorum);
+        var peers = answers.Join(links, reply => reply.From, link => link.Node, (reply, link) => (link, reply.Answer))
+            .ToList();
+
+        // A link may be gone if the voters have changed meanwhile, and the remaining replicas would prove nothing.
+        if (peers.Count != answers.Count) return;
+        var comparison = new CensusComparison(replica, cluster, request, PageRows);
+        if (await comparison.FindDifferencesAsync(peers, stop) is not { } differing)
+        {
+            _needsRanges = true;
+            return;
+        }
+
+        // A key that differs at any one of the replicas is not proven, whatever the others hold.
+        var keys = differing.Select(row => row.Key).Distinct().ToList();
+        _unproven = new(keys.Chunk(Parallel));
+        Interlocked.Add(ref _proven, Math.Max(0, replica.Store.Count - keys.Count));
+    }
+
+    /// <summary>Repairs the next keys that the censuses have not proven.</summary>
+    private async Task<string?> RepairNextAsync(Queue<Key[]> unproven)
+    {
+        if (unproven.TryPeek(out var keys))
+        {
+            if (!await RepairAllAsync(keys))
+            {
+                // Start over instead of insisting: a key that is contended, or that full disks refuse, may be proven
+                // by the next comparison without a write.
+                _unproven = null;
+                Volatile.Write(ref _proven, 0);
+                return RepairFailed;
+            }
+            unproven.Dequeue();
+            Interlocked.Add(ref _proven, keys.Length);
+        }
+        IsDone = unproven.Count == 0;
+        return null;
+    }
+
+    private async Task<bool> RepairAllAsync(IEnumerable<Key> keys) =>
+        !(await Task.WhenAll(keys.Select(repair))).Contains(false);
 
     private async Task<string?> ProveEachAsync(Request.Seal seal)
     {
@@ -79,8 +141,8 @@ internal sealed class Handover(ClusterContext cluster, ClusterConfiguration join
         var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
         var keys = HeldBy(pages, last);
         foreach (var chunk in keys.Where(key => !IsProven(key.Value, pages)).Chunk(Parallel))
-            if ((await Task.WhenAll(chunk.Select(key => repair(key.Key)))).Contains(false))
-                return "a key could not be written to both majorities";
+            if (!await RepairAllAsync(chunk.Select(key => key.Key)))
+                return RepairFailed;
         Advance(keys.Count, last);
         return null;
     }

@@ -70,7 +70,7 @@ internal sealed class VoterChangeDriver(
         {
             var mine = voters.Voting;
             if (mine is null || !mine.Equals(_configuration)) Restart(mine);
-            if (mine is not null && await StepAsync(mine)) continue;
+            if (mine is not null && await StepAsync(mine, cancellation)) continue;
             await cluster.Clock.PauseAsync(
                 mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
         }
@@ -84,7 +84,7 @@ internal sealed class VoterChangeDriver(
 
     /// <summary>Takes the next step toward finishing or canceling a change of the voters.</summary>
     /// <returns>True if the next step is due now.</returns>
-    private async Task<bool> StepAsync(ClusterConfiguration mine)
+    private async Task<bool> StepAsync(ClusterConfiguration mine, CancellationToken cancellation)
     {
         // A proposal for the next configuration that was already there at the previous step counts as interrupted, and
         // this node completes it (rule R72).
@@ -102,7 +102,7 @@ internal sealed class VoterChangeDriver(
             if (cluster.Clock.Now - _hadMajorityAt >= Patience) await CancelAsync(mine, mine.Target - voting);
             return false;
         }
-        return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine);
+        return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine, cancellation);
     }
 
     private string? ProblemOf(ClusterConfiguration mine, NodeSet voting)
@@ -123,10 +123,11 @@ internal sealed class VoterChangeDriver(
     private bool IsFirst(NodeSet able) =>
         able.Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
 
-    private async Task<bool> HandOverAsync(ClusterConfiguration mine)
+    private async Task<bool> HandOverAsync(ClusterConfiguration mine, CancellationToken cancellation)
     {
         if (catchUp.IsBehind) return false;
-        var handover = _handover ??= new(cluster, mine, operations.Maintenance.RepairAsync) { PageRows = PageRows };
+        var handover = _handover ??=
+            new(cluster, replica, mine, operations.Maintenance.RepairAsync, cancellation) { PageRows = PageRows };
 
         // The change must not end before every key is handed over, or a majority of the new voters could lack an
         // acknowledged write (rules R75 and R76).

@@ -95,6 +95,8 @@ internal static class VoterChangeMutants
             typeof(Handover), "CompareAsync", "answers.All(", "answers.Any(")),
         In("equal-digests", "digests are compared without a seal", new(
             typeof(Handover), "CompareAsync", "PageRows, seal)", "PageRows)")),
+        In("recent-key-handed-over", "a handover skips the keys in which censuses differ", new(
+            typeof(Handover), "CompareCensusesAsync", "keys.Chunk(", "keys.Take(0).Chunk(")),
     ];
 
     private static Mutant In(string scenario, string name, Edit edit) =>

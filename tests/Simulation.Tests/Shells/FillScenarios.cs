@@ -71,6 +71,17 @@ internal static class FillScenarios
         stage.Expect('A', key, 2);
     }
 
+    /// <summary>A has missed a recent write, and becomes the only voter without a scan (rule R161).</summary>
+    public static void RecentKeyIsHandedOver(Stage stage)
+    {
+        var key = Key.From("recent");
+        FillForCensuses(stage);
+        WriteOnlyTo(stage, "BC", key, 2);
+        stage.World.Loses = ScansRows;
+        stage.ChangeTo('B', "A");
+        stage.Expect('A', key, 2);
+    }
+
     /// <summary>A handover that meets no difference still carries the floor of the revisions.</summary>
     public static void EqualDigests(Stage stage)
     {

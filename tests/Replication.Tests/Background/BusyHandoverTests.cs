@@ -1,0 +1,65 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
+using OrleansKv.TestKit.Stores;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>A handover among replicas whose censuses are never equal, because each stores a write first.</summary>
+/// <remarks>docs/internals/protocol/nodes.md, rule R161.</remarks>
+public sealed class BusyHandoverTests : IDisposable
+{
+    private readonly Bench _bench = new();
+    private readonly List<Key> _repaired = [];
+    private readonly Replica _replica;
+    private readonly Handover _handover;
+    private bool _canRepair = true;
+
+    public BusyHandoverTests()
+    {
+        _replica = new(_bench.Links[0].Store, e => throw e);
+        var revision = 2;
+        foreach (var link in _bench.Links)
+        {
+            link.Store.PutAll(Samples.Keys(200), 2, "x");
+            link.Instead = request =>
+            {
+                if (request is PeerRequest.Heads) link.Store.PutAll([Samples.Key(7)], ++revision, "y");
+                return request is PeerRequest.Highest ? HandoverScan.Highest(link.Store) : null;
+            };
+        }
+        var voters = new ClusterConfiguration(
+            Guid.Empty, 0, [.. _bench.Links.Select(link => new Voter(link.Node, link.Store.Identity.DiskId))]);
+        _handover = new(_bench.Cluster, _replica, voters, RepairAsync, default) { PageRows = 10 };
+    }
+
+    public void Dispose() => _replica.Dispose();
+
+    [Fact]
+    public async Task Only_the_keys_that_are_being_written_are_repaired_and_no_replica_is_scanned()
+    {
+        while (!_handover.IsDone) Assert.Null(await _handover.StepAsync().Soon());
+        Assert.Equal(Samples.Key(7), Assert.Single(_repaired));
+        var digests = _bench.Links.SelectMany(link => link.Requests).OfType<PeerRequest.Heads>();
+        Assert.All(digests, request => Assert.True(request is { MayCoverAll: true, Seal: not null }));
+    }
+
+    [Fact]
+    public async Task A_repair_that_fails_is_repeated_before_the_handover_ends()
+    {
+        _canRepair = false;
+        Assert.Null(await _handover.StepAsync().Soon());
+        Assert.NotNull(await _handover.StepAsync().Soon());
+        Assert.False(_handover.IsDone);
+        _canRepair = true;
+        while (!_handover.IsDone) Assert.Null(await _handover.StepAsync().Soon());
+        Assert.Equal(Samples.Key(7), Assert.Single(_repaired));
+    }
+
+    private Task<bool> RepairAsync(Key key)
+    {
+        if (_canRepair) _repaired.Add(key);
+        return Task.FromResult(_canRepair);
+    }
+}
