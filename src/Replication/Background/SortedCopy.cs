@@ -79,9 +79,6 @@ internal sealed class SortedCopy(
     private async Task<List<ChangedKey>?> FindDifferencesAsync(
         PeerRequest.Heads request, PeerReply.Heads theirs, CancellationToken cancellation)
     {
-        // Only a new disk predicts censuses. It is not sealed before it is filled.
-        if (!replica.Store.State.Seal.IsNone) return null;
-
         // A disk of large records is not scanned anyway, and looking up its rows would read their values.
         if (_needsRanges || !theirs.IsSorted) return null;
         var comparison = new CensusComparison(

@@ -78,9 +78,11 @@ public sealed class SortedCopyTests : IDisposable
         Assert.Equal(Ballots(Peer.Store), Ballots(Own));
     }
 
-    [Fact]
-    public async Task A_peer_that_differs_only_by_writes_in_flight_is_not_scanned()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_peer_that_differs_only_by_writes_in_flight_is_not_scanned(bool isAfterHandover)
     {
+        if (isAfterHandover) Own.Commit(new() { State = Own.State with { Seal = new(1, Bench.A, 1, 0) } });
         Own.PutAll(Samples.Keys(Keys), 2, "x");
         var revision = 2;
         Peer.Instead = request =>
