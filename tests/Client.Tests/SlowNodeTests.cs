@@ -1,9 +1,11 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
 
-/// <summary>docs/client.md, Slow and silent nodes. No time limit ends an attempt in these tests.</summary>
+/// <summary>docs/client.md, Slow and silent nodes. No attempt reaches its time limit in these tests.</summary>
 [Tier(2)]
 public sealed class SlowNodeTests
 {
@@ -41,6 +43,20 @@ public sealed class SlowNodeTests
         Assert.IsType<StoreEvent.Ready>(await watching.Soon());
         await ClientOf(cluster).ClearAsync().Soon();
         Assert.Single(cluster.Nodes.SelectMany(node => node.Requests), seen => seen.Method == "POST");
+    }
+
+    [Fact]
+    public async Task A_change_that_never_connected_to_a_silent_node_reports_its_failed_condition()
+    {
+        await using var cluster = await StartAsync(2);
+        await cluster.Client().SetStringAsync("k", "v");
+        // This listener never answers, so the TLS handshake does not complete.
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var client = cluster.Client(options => options.Nodes[0] = $"https://{silent.LocalEndpoint}");
+
+        var result = await client.TrySetAsync("k", Value.FromText("w"), WriteOptions.IfAbsent);
+        Assert.IsType<WriteResult.ConditionFailed>(result);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
@@ -31,6 +32,9 @@ internal sealed class Attempts : IDisposable
     /// <summary>The addresses of the servers whose host names have been resolved once.</summary>
     private readonly ConcurrentDictionary<string, object?> _resolved = new();
 
+    /// <summary>The requests for which a new connection was started, and has not been established.</summary>
+    private readonly ConditionalWeakTable<HttpRequestMessage, object?> _connecting = [];
+
     /// <param name="handler">Null: a handler of its own, disposed with this object.</param>
     /// <param name="access">Null: no credentials. Its certificates are used only without a handler.</param>
     /// <exception cref="IOException">The file of the CA cannot be used.</exception>
@@ -42,13 +46,19 @@ internal sealed class Attempts : IDisposable
         _http = new(handler, disposeHandler: _isOwnHandler);
     }
 
+    /// <summary>Decides whether to abandon an attempt that has no answer yet.</summary>
+    /// <param name="isConnecting">
+    /// Whether the attempt is still connecting, and the connect timeout would leave time for another attempt.
+    /// </param>
+    public delegate bool LossCheck(Server server, bool isConnecting);
+
     public TimeProvider Time => _time;
 
     /// <param name="isLost">Is asked while the server is silent: true ends the attempt before its time.</param>
     /// <exception cref="OperationCanceledException">It has the caller's token.</exception>
     public async Task<Attempt<KvReply>> TryAsync(
         Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation,
-        Func<Server, bool>? isLost = null)
+        LossCheck? isLost = null)
     {
         var start = _time.GetTimestamp();
         var (reply, failure) = await SendAsync(server, request, maxWait, cancellation, isLost).ConfigureAwait(false);
@@ -99,12 +109,14 @@ internal sealed class Attempts : IDisposable
     /// <summary>Sends the request once, and returns either the reply or the failure.</summary>
     private async Task<(KvReply? Reply, Attempt<KvReply>? Failure)> SendAsync(
         Server server, KvRequest request, TimeSpan maxWait, CancellationToken cancellation,
-        Func<Server, bool>? isLost = null)
+        LossCheck? isLost = null)
     {
         using var timeout = new CancellationTokenSource(maxWait, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        using var check = isLost is null ? null : linked.CancelWhen(() => isLost(server), SilenceCheck, _time);
         using var message = ToMessage(server, request);
+        var canAwaitConnection = maxWait >= 2 * ConnectTimeout;
+        using var check = isLost is null ? null : linked.CancelWhen(
+            () => isLost(server, canAwaitConnection && _connecting.TryGetValue(message, out _)), SilenceCheck, _time);
         var address = message.RequestUri;
         try
         {
@@ -222,10 +234,11 @@ internal sealed class Attempts : IDisposable
         return message;
     }
 
-    private static SocketsHttpHandler NewHandler(Access access)
+    private SocketsHttpHandler NewHandler(Access access)
     {
         // A lookup ends before the handler's limit does, so that its failure names DNS.
         var dialer = new Dialer(ConnectTimeout) { Names = access.Names, MaxLookup = ConnectTimeout / 2 };
+        var tls = access.CaFile is { } file ? new ClientTls(file, access, dialer) : null;
         return new()
         {
             UseProxy = false,
@@ -233,8 +246,17 @@ internal sealed class Attempts : IDisposable
             AllowAutoRedirect = false,
             ConnectTimeout = ConnectTimeout,
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-            ConnectCallback =
-                access.CaFile is { } file ? new ClientTls(file, access, dialer).ConnectAsync : dialer.OpenAsync,
+            ConnectCallback = (target, cancellation) =>
+            {
+                _connecting.AddOrUpdate(target.InitialRequestMessage, null);
+                return tls is null ? dialer.OpenAsync(target, cancellation) : tls.ConnectAsync(target, cancellation);
+            },
+            // The handler calls this when a connection is established, including its TLS handshake.
+            PlaintextStreamFilter = (connection, _) =>
+            {
+                _connecting.Remove(connection.InitialRequestMessage);
+                return ValueTask.FromResult(connection.PlaintextStream);
+            },
         };
     }
 

@@ -29,7 +29,7 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
         }
         probes?.Refresh(servers);
         var age = new RepeatAge(attempts.Time);
-        Func<Server, bool>? givesUp = isSentOnce || probes is null ? null : GivesUp;
+        Attempts.LossCheck? givesUp = isSentOnce || probes is null ? null : GivesUp;
         var ending = await loop.RunAsync<KvReply>(
             new(name, request.Repetition, deadline), servers,
             (server, maxWait, stop) => request.Repetition == Repetition.Read
@@ -43,10 +43,13 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
 
         IReadOnlyList<Server> CurrentServers() => later?.Invoke() ?? servers;
 
-        bool GivesUp(Server server)
+        bool GivesUp(Server server, bool isConnecting)
         {
             if (isLost?.Invoke(server) == true) return true;
             if (CurrentServers() is not [_, _, ..] all || !probes!.IsLost(server, all)) return false;
+            // A failed connection proves that a change was not sent. An abandoned change counts as possibly applied,
+            // so a failed condition at the next node would become an unknown outcome.
+            if (isConnecting && request.Repetition != Repetition.Read) return false;
             // The last attempt of a change gets all its time: giving up could only make the outcome unknown.
             return request.Repetition != Repetition.InWindow || age.LostAnswers < loop.Policy.LostAnswerRetries;
         }
