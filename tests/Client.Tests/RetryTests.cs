@@ -184,13 +184,14 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task A_refused_watch_tries_the_other_node_and_returns_only_after_the_Retry_After()
+    public async Task A_refused_watch_keeps_trying_the_other_node_and_returns_only_after_the_Retry_After()
     {
-        using var client = _net.Then(503, "Retry-After", "20").Then(503).Then(403).Client(nodes: 2);
+        using var client = _net.Then(503, "Retry-After", "20").Then(503).Then(503, "Retry-After", "30").Then(403)
+            .Client(nodes: 2);
         await Assert.ThrowsAsync<RequestRefusedException>(
             () => _net.RunAsync(client.WatchAsync().FirstAsync().AsTask()));
-        Assert.Equal(["a", "b", "a"], _net.Sent.Select(sent => sent.Host));
-        Assert.Equal([false, false, true], _net.Sent.Select(sent => sent.At >= TimeSpan.FromSeconds(20)));
+        Assert.Equal(["a", "b", "b", "a"], _net.Sent.Select(sent => sent.Host));
+        Assert.Equal([false, false, false, true], _net.Sent.Select(sent => sent.At >= TimeSpan.FromSeconds(20)));
     }
 
     [Fact]

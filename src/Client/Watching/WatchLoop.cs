@@ -49,7 +49,7 @@ internal sealed record WatchTiming(TimeSpan Open, TimeSpan Silence, RetryPolicy 
 /// the clients and the command line.
 /// </summary>
 /// <param name="current">The server to connect to.</param>
-/// <param name="leave">Called when a connection to a server has ended.</param>
+/// <param name="leave">Called when a connection to a server has ended, or the server is skipped.</param>
 /// <param name="route">Null: the watch stays at a server until its connection ends.</param>
 internal sealed class WatchLoop(
     Attempts attempts, WatchTiming timing, TimeProvider time, Random random, Func<Server> current,
@@ -80,7 +80,13 @@ internal sealed class WatchLoop(
         {
             if (RestartSnapshot() is { } restart) yield return restart;
             var server = route?.Choose(current()) ?? current();
-            await HonorRetryAfterAsync(server, cancellationToken).ConfigureAwait(false);
+            if (IsWithinRetryAfter(server))
+            {
+                // Waiting for this server would keep the watch from the others, which may accept it sooner.
+                route?.NoteFailure(server);
+                await MoveOnAsync(server, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
             var (response, end) = await OpenAsync(server, cancellationToken).ConfigureAwait(false);
             if (response is not null)
             {
@@ -110,20 +116,24 @@ internal sealed class WatchLoop(
             yield return end!;
             if (end is WatchStep.Left) continue;
             if (end is WatchStep.Lost) route?.NoteFailure(server);
-            leave(server);
-            await Task.Delay(timing.Pauses.Pause(_failures++, random), time, cancellationToken)
-                .ConfigureAwait(false);
+            await MoveOnAsync(server, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>
-    /// Waits for the rest of this server's Retry-After, if it sent one. Other servers are not delayed by it.
-    /// </summary>
-    private Task HonorRetryAfterAsync(Server server, CancellationToken cancellation)
+    /// <summary>Gives the next server its turn, after a pause.</summary>
+    private Task MoveOnAsync(Server server, CancellationToken cancellation)
     {
-        if (!_refusals.Remove(server.Address, out var refusal)) return Task.CompletedTask;
-        var rest = refusal.Pause - time.GetElapsedTime(refusal.At);
-        return rest > TimeSpan.Zero ? Task.Delay(rest, time, cancellation) : Task.CompletedTask;
+        leave(server);
+        return Task.Delay(timing.Pauses.Pause(_failures++, random), time, cancellation);
+    }
+
+    /// <summary>Whether this server has sent a Retry-After that has not elapsed. Forgets one that has.</summary>
+    private bool IsWithinRetryAfter(Server server)
+    {
+        if (!_refusals.TryGetValue(server.Address, out var refusal)) return false;
+        if (time.GetElapsedTime(refusal.At) < refusal.Pause) return true;
+        _refusals.Remove(server.Address);
+        return false;
     }
 
     /// <returns>An answer to read from, or how the attempt failed.</returns>
