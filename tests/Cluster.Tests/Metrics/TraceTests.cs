@@ -87,8 +87,9 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
             .AddSource(OrleansKvDiagnostics.ActivitySourceName).AddInMemoryExporter(spans).Build();
 
-        await Cluster.Client.GetGrain<IKeyGrain>(key).IncrementAsync();
+        await Cluster.Store.Client.SetAsync(key, 0); // the first change has no grain
         await Cluster.Store.Client.SetAsync(key, 1);
+        await Cluster.Client.GetGrain<IKeyGrain>(key).IncrementAsync();
 
         foreach (var call in new[] { "set", "increment" })
             await Poll.UntilAsync($"the trace of the {call} is whole", () => spans.All.Any(span =>

@@ -68,12 +68,13 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     private async Task<bool> IsClaimedAfterEvictionAsync(SiloNode owner)
     {
         var key = Cluster.NewKey(owner.Id);
-        await Cluster.Client.GetGrain<IKeyGrain>(key).SetAsync("before");
+        await owner.SetThroughGrainAsync(key, "before");
+        await Cluster.ReplicatedAsync(key);
         var before = await StoredAsync(owner, key, Ballot.None);
         for (var others = 0; (await Cluster.ActivationsAsync(key)).Count > 0; others++)
         {
             Assert.True(others < Many, "the grain never went");
-            await owner.SetAsync(Cluster.NewKey(owner.Id), "another");
+            await owner.SetThroughGrainAsync(Cluster.NewKey(owner.Id), "another");
         }
         await owner.SetAsync(key, "after");
         return (await StoredAsync(owner, key, before)).IsClaimed;

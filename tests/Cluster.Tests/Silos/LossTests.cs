@@ -17,7 +17,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     {
         var (lost, b, c) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         var keys = Enumerable.Range(0, 10).Select(_ => Cluster.NewKey(lost.Id)).ToArray();
-        foreach (var key in keys) await lost.SetAsync(key, "before");
+        foreach (var key in keys) await lost.SetThroughGrainAsync(key, "before");
         using var stop = new CancellationTokenSource();
         var traffic = new[] { b, c }
             .Select(node => WriteUntilAsync(node, Cluster.NewKey(node.Id), stop.Token)).ToArray();
@@ -74,7 +74,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     {
         var (leaving, b, c) = (Cluster.Nodes[1], Cluster.Nodes[0], Cluster.Nodes[2]);
         var keys = Enumerable.Range(0, 10).Select(_ => Cluster.NewKey(leaving.Id)).ToArray();
-        foreach (var key in keys) await leaving.SetAsync(key, "before");
+        foreach (var key in keys) await leaving.SetThroughGrainAsync(key, "before");
 
         await leaving.Host.PrepareToStopAsync();
 
@@ -297,6 +297,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
     /// <returns>The node whose grain was given a put.</returns>
     private async Task<NodeId> ProposerAsync(SiloNode at, string key)
     {
+        await at.SetAsync(key, "first"); // the first change at an owner has no grain
         var put = Change.Set(StoreText.NewId(), StoreText.Of("v"));
         Assert.IsType<WriteResult.Committed>(await at.ChangeAsync(key, put));
         await Poll.UntilAsync("a grain is given the put", () => Cluster.Proposers.ContainsKey(put.Id));

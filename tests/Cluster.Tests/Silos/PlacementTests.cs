@@ -56,7 +56,8 @@ public sealed class PlacementTests(SiloCluster cluster) : SiloTest(cluster)
         foreach (var owner in Cluster.Nodes)
         {
             var key = Cluster.NewKey(owner.Id);
-            await Cluster.Client.GetGrain<IKeyGrain>(key).SetAsync("value");
+            await Cluster.Client.GetGrain<IKeyGrain>(key).SetAsync("first");
+            await Cluster.Client.GetGrain<IKeyGrain>(key).SetAsync("second");
             Assert.Equal([owner], await Cluster.ActivationsAsync(key));
         }
     }

@@ -47,7 +47,8 @@ public sealed class NodeStoreTests
         b.Proposers.Attach(grains);
         if (isActive) b.Proposers.Cache.Attach(K, new Activation());
         grains.Answer.SetResult(Committed);
-        Assert.Equal(isActive, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
+        for (var change = 0; change < 2; change++)
+            Assert.Equal(isActive, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
     }
 
     [Fact]

@@ -89,9 +89,11 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.Equal((false, 10), (_cache.Contains(key), _cache.Grains));
     }
 
-    [Fact]
-    public void Only_a_repeated_read_asks_for_a_grain_and_that_grain_outlasts_newcomers()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Only_a_repeated_read_asks_for_a_grain_and_that_grain_outlasts_newcomers(bool wasWritten)
     {
+        if (wasWritten) await SetAsync("read", "x");
         Assert.DoesNotContain(true, Enumerable.Range(0, 10_000).Select(i => _cache.IsUsedAgain(Key.From($"k{i}"))));
         var (key, grain) = (Key.From("read"), new Activation());
         Assert.Equal((false, true), (_cache.IsUsedAgain(key), _cache.IsUsedAgain(key)));

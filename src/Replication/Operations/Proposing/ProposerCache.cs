@@ -116,6 +116,9 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     {
         var isRepeated = _usedOnce.TryRemove(key);
         (isRepeated ? _evicted : _usedOnce).Add(key);
+
+        // A change may have left the key in the FIFO queue, from which only a further use promotes it.
+        if (isRepeated && _activeKeys.TryGetValue(key, out var activeKey)) activeKey.MarkUsed();
         return isRepeated;
     }
 
