@@ -95,7 +95,7 @@ internal static class ReplicaRequestHandler
                 reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m)));
                 break;
             case PeerRequest.Census m:
-                reply(Page(replica, m, store => ReplicaScan.Census(store, m.Keys.Span)));
+                reply(Page(replica, m, store => ReplicaScan.Census(store, replica.Runs, m.Keys.Span)));
                 break;
             case PeerRequest.Release m:
                 replica.Snapshots.Release(m.Id);

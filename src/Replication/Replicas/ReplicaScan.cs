@@ -101,7 +101,7 @@ internal static class ReplicaScan
     /// Computes the key counts and hashes of a span, by subtracting the rows outside it from the totals of the store.
     /// The reply has no result if the rows on either side exceed a page.
     /// </summary>
-    public static PeerReply.Census Census(IAcceptorStore store, KeySpan span)
+    public static PeerReply.Census Census(IAcceptorStore store, DeletedRuns runs, KeySpan span)
     {
         using var snapshot = store.Snapshot();
         var epoch = snapshot.State.Epoch;
@@ -109,6 +109,9 @@ internal static class ReplicaScan
         foreach (var side in (KeySpan[])[new("", span.From), span.To is null ? KeySpan.None : new(span.To, null)])
         {
             var keys = new KeySelection(side, Descending: false, ShowsSystem: false);
+
+            // Most spans leave out too many rows. Their keys alone show that, without reading a page of values.
+            if (Rows(store, runs, new(keys, Limits.PageKeys)).End is not null) return new(epoch, null);
             var request = new PeerRequest.Page(keys, Limits.PageKeys, PeerRequest.Page.MaxBytes) { WithEntries = true };
             var page = ReplicaPage.Read(snapshot, runs: null, request);
             if (page.End is not null) return new(epoch, null);

@@ -73,7 +73,7 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Heads m => HandoverScan.Heads(Store, m),
         PeerRequest.Entries m => HandoverScan.Entries(Store, m.Keys),
         PeerRequest.Copy m => HandoverScan.Copy(Store, m),
-        PeerRequest.Census m => ReplicaScan.Census(Store, m.Keys.Span),
+        PeerRequest.Census m => ReplicaScan.Census(Store, new(), m.Keys.Span),
         PeerRequest.Block m => new SnapshotBlock(Store, m).Read(),
         PeerRequest.Recall m => new PeerReply.Recalled(new DroppedIds().Recall(m.Query)), // as after a restart
         _ => throw new InvalidOperationException($"{request}"),
