@@ -49,7 +49,7 @@ internal static class BulkPart
 internal sealed class BulkFigures
 {
     public const string Import = "import, s";
-    public const string Range = "a warm range of 1,000 keys with values, ms";
+    public const string WarmRange = "a warm range of 1,000 keys with values, ms";
     public const string FirstCount = "first count, s";
     public const string WarmCount = "warm count, ms";
     public const string Export = "export, s";

@@ -23,7 +23,7 @@ internal sealed class EtcdBulk(Options options, BulkKeys keys, BulkFigures figur
         using var cluster = (EtcdCluster)Clusters.Make(Clusters.Etcd, options);
         await cluster.StartAsync();
         figures.Add(Import, await SecondsAsync(() => ImportAsync(cluster)));
-        await figures.AddWarmAsync(Range, options, i => PostAsync(cluster, i, "range", new
+        await figures.AddWarmAsync(WarmRange, options, i => PostAsync(cluster, i, "range", new
         {
             key = Bytes(BulkKeys.KeyOf(i * 1000 % keys.Count)),
             range_end = Bytes(BulkKeys.KeyOf((i * 1000 % keys.Count) + 1000)),

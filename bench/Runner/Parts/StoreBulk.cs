@@ -39,7 +39,7 @@ internal sealed class StoreBulk(Options options, BulkKeys keys, BulkFigures figu
 
     private async Task ReadAsync(StoreCluster cluster)
     {
-        await figures.AddWarmAsync(Range, options, i => Http.GetByteArrayAsync(Address(
+        await figures.AddWarmAsync(WarmRange, options, i => Http.GetByteArrayAsync(Address(
             cluster, i, $"/_/keys?values=true&limit=1000&from={BulkKeys.KeyOf(i * 1000 % keys.Count)}")));
         figures.Add(FirstCount, await SecondsAsync(() => CountAsync(cluster)));
         await figures.AddWarmAsync(WarmCount, options, _ => CountAsync(cluster));
