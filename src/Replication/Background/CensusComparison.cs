@@ -23,51 +23,68 @@ internal sealed class CensusComparison(
     /// <summary>The rows that the store must have for each change in the window. With fewer, a scan is cheap.</summary>
     private const int RowsPerChange = 16;
 
+    /// <summary>The rows that the store must have for each lookup, counted over all peers and attempts.</summary>
+    private const int RowsPerLookup = 4;
+
+    /// <summary>The longest pause between probes, so that a hopeless comparison ends within seconds.</summary>
+    private const int MaxPauseMilliseconds = 50;
+
     /// <summary>How often a peer's census is requested within one interval of catch-up.</summary>
     private const int ProbesPerInterval = 20;
 
     /// <summary>
-    /// The most probes of a peer in one attempt, each with a page of changes. They last long enough for the peer's
-    /// catch-up to fetch an entry that the snapshot has and the peer has missed.
+    /// The most probes of a peer in one attempt, each with a page of changes. With the default timing, they last
+    /// long enough for the peer's catch-up to fetch an entry that the snapshot has and the peer has missed.
     /// </summary>
     private const int MaxProbes = 3 * ProbesPerInterval;
 
+    /// <summary>The number of rows that were looked up in snapshots so far.</summary>
+    private long _lookups;
+
     /// <summary>Compares the given replicas with one snapshot of this replica.</summary>
     /// <param name="peers">The replicas, each with its earlier answer to the request. This one may be included.</param>
-    /// <returns>
-    /// The rows in which each replica differed from the snapshot, at some moment during the call. Null if they were not
-    /// found; the caller must then compare ranges.
-    /// </returns>
-    public async Task<List<ChangedKey>?> FindDifferencesAsync(
+    public async Task<Result> FindDifferencesAsync(
         IReadOnlyList<(IReplicaLink Link, PeerReply.Heads Answer)> peers, CancellationToken cancellation)
     {
         // A replica that does not know its census answers with the digest of its first range.
-        if (peers.Any(peer => peer.Answer.Of is not { Rows: 0, Last: null })) return null;
+        if (peers.Any(peer => peer.Answer.Of is not { Rows: 0, Last: null })) return Result.Unmatched;
+
+        // Looking up large records would read their values.
+        if (!replica.Store.IsMostlySorted || peers.Any(peer => !peer.Answer.IsSorted)) return Result.Unmatched;
         long window = firstWindow;
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
-            if (replica.Store.Count <= RowsPerChange * window) return null;
+            if (replica.Store.Count <= RowsPerChange * window) return Result.Unmatched;
             using var snapshot = replica.TryRead(store => store.Snapshot());
-            if (snapshot?.TryGetCensus() is not { } census) return null;
+            if (snapshot?.TryGetCensus() is not { } census) return Result.Unmatched;
             var found = await Task.WhenAll(peers.Select(peer =>
                 FollowAsync(peer.Link, peer.Answer.LastChange, window, new(snapshot, census.Heads), cancellation)));
 
             // The replicas equal each other in the remaining keys only if all of them match the same snapshot.
-            if (found.All(rows => rows is not null)) return [.. found.SelectMany(rows => rows!)];
+            if (found.All(result => result.Differences is not null))
+                return new([.. found.SelectMany(result => result.Differences ?? [])], NeedsRanges: false);
+            if (IsTooCostly(snapshot)) return Result.Unmatched;
+            if (found.Contains(Result.Unanswered)) return Result.Unanswered;
             window *= WindowGrowth;
         }
-        return null;
+        return Result.Unmatched;
     }
+
+    /// <summary>Whether the disk needs the space that the snapshot holds, or a scan would be cheaper.</summary>
+    private bool IsTooCostly(IStoreSnapshot snapshot) =>
+        snapshot.IsSpaceNeeded || RowsPerLookup * Volatile.Read(ref _lookups) > replica.Store.Count;
 
     /// <summary>Applies a peer's changes to the prediction, until it matches a census that the peer reports.</summary>
     /// <param name="lastChange">The peer's last change number before the comparison began.</param>
-    /// <returns>The rows in which the peer differed from the snapshot; null if no census matched.</returns>
-    private async Task<List<ChangedKey>?> FollowAsync(
+    private async Task<Result> FollowAsync(
         IReplicaLink link, long lastChange, long window, Prediction prediction, CancellationToken cancellation)
     {
+        var pause = Math.Clamp(cluster.Timing.CatchUp / ProbesPerInterval, 1, MaxPauseMilliseconds);
         var since = Math.Max(0, lastChange - window);
         for (var probe = 0; probe < MaxProbes && !cancellation.IsCancellationRequested; probe++)
         {
+            if (IsTooCostly(prediction.Snapshot)) return Result.Unmatched;
+
             // The requests are sent together, because a key that changes again between them hides the ballot that the
             // census includes.
             var changes = new PeerRequest.Changes(since, Limits.PageKeys)
@@ -75,17 +92,19 @@ internal sealed class CensusComparison(
                 ConfigurationEpoch = request.ConfigurationEpoch,
             };
             var replies = await Task.WhenAll(link.AskAsync(request, cluster), link.AskAsync(changes, cluster));
-            if (replies is not [PeerReply.Heads reported, PeerReply.Changes page]) return null;
-            if (await ReadCorrectionsAsync(prediction, page.Keys) is not { } corrections) return null;
-            if (prediction.ApplyUntil(reported.Of.Hash, corrections)) return prediction.Differences();
+            if (replies is not [PeerReply.Heads reported, PeerReply.Changes page]) return Result.Unanswered;
+            Interlocked.Add(ref _lookups, page.Keys.Count);
+            if (await ReadCorrectionsAsync(prediction, page.Keys) is not { } corrections) return Result.Unanswered;
+            if (prediction.ApplyUntil(reported.Of.Hash, corrections))
+                return new(prediction.Differences(), NeedsRanges: false);
             if (page.Keys.Count > 0) since = page.Keys[^1].Change;
             if (page.Keys.Count == Limits.PageKeys) continue;
 
             // The peer is idle, so the mismatch is not due to writes in flight.
-            if (reported.LastChange == lastChange) return null;
-            await cluster.Clock.PauseAsync(Math.Max(1, cluster.Timing.CatchUp / ProbesPerInterval), cancellation);
+            if (reported.LastChange == lastChange) return Result.Unmatched;
+            await cluster.Clock.PauseAsync(pause, cancellation);
         }
-        return null;
+        return Result.Unmatched;
     }
 
     /// <summary>Looks up a page of changes in the snapshot, on a thread that may wait for the disk (R158).</summary>
@@ -99,6 +118,21 @@ internal sealed class CensusComparison(
         return done.Task;
     }
 
+    /// <summary>The outcome of a comparison with one or more replicas.</summary>
+    /// <param name="Differences">
+    /// The rows in which each replica differed from the snapshot, at some moment during the comparison. Null if they
+    /// were not found.
+    /// </param>
+    /// <param name="NeedsRanges">Whether the caller should compare ranges instead of trying again.</param>
+    public sealed record Result(List<ChangedKey>? Differences, bool NeedsRanges)
+    {
+        /// <summary>No census matched at an acceptable cost.</summary>
+        public static Result Unmatched { get; } = new(null, NeedsRanges: true);
+
+        /// <summary>A replica refused a request or did not answer, so another comparison may succeed.</summary>
+        public static Result Unanswered { get; } = new(null, NeedsRanges: false);
+    }
+
     /// <summary>A row of a peer, and the amount by which its hash exceeds that of the snapshot's row.</summary>
     private readonly record struct Correction(ChangedKey Row, UInt128 Amount);
 
@@ -108,6 +142,8 @@ internal sealed class CensusComparison(
     {
         private readonly Dictionary<Key, Correction> _applied = [];
         private UInt128 _sum = heads;
+
+        public IStoreSnapshot Snapshot => snapshot;
 
         /// <summary>The rows of the peer that currently replace those of the snapshot.</summary>
         public List<ChangedKey> Differences() => [.. _applied.Values.Select(correction => correction.Row)];

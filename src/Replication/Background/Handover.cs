@@ -92,11 +92,9 @@ internal sealed class Handover(
         // A link may be gone if the voters have changed meanwhile, and the remaining replicas would prove nothing.
         if (peers.Count != answers.Count) return;
         var comparison = new CensusComparison(replica, cluster, request, PageRows);
-        if (await comparison.FindDifferencesAsync(peers, stop) is not { } differing)
-        {
-            _needsRanges = true;
-            return;
-        }
+        var result = await comparison.FindDifferencesAsync(peers, stop);
+        _needsRanges = result.NeedsRanges;
+        if (result.Differences is not { } differing) return;
 
         // A key that differs at any one of the replicas is not proven, whatever the others hold.
         var keys = differing.Select(row => row.Key).Distinct().ToList();

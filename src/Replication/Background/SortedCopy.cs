@@ -79,13 +79,12 @@ internal sealed class SortedCopy(
     private async Task<List<ChangedKey>?> FindDifferencesAsync(
         PeerRequest.Heads request, PeerReply.Heads theirs, CancellationToken cancellation)
     {
-        // A disk of large records is not scanned anyway, and looking up its rows would read their values.
-        if (_needsRanges || !theirs.IsSorted) return null;
+        if (_needsRanges) return null;
         var comparison = new CensusComparison(
             replica, cluster, request with { ConfigurationEpoch = _configuration }, PageRows);
-        var differing = await comparison.FindDifferencesAsync([(link, theirs)], cancellation);
-        _needsRanges = differing is null;
-        return differing;
+        var result = await comparison.FindDifferencesAsync([(link, theirs)], cancellation);
+        _needsRanges = result.NeedsRanges;
+        return result.Differences;
     }
 
     /// <summary>Copies pages up to a key, and beyond it for as long as most of their rows are missing here.</summary>

@@ -15,6 +15,7 @@ public sealed class BusyHandoverTests : IDisposable
     private readonly Replica _replica;
     private readonly Handover _handover;
     private bool _canRepair = true;
+    private Func<InstantLink, PeerRequest, PeerReply?>? _instead;
 
     public BusyHandoverTests()
     {
@@ -26,7 +27,9 @@ public sealed class BusyHandoverTests : IDisposable
             link.Instead = request =>
             {
                 if (request is PeerRequest.Heads) link.Store.PutAll([Samples.Key(7)], ++revision, "y");
-                return request is PeerRequest.Highest ? HandoverScan.Highest(link.Store) : null;
+                return request is PeerRequest.Highest
+                    ? HandoverScan.Highest(link.Store)
+                    : _instead?.Invoke(link, request);
             };
         }
         var voters = new ClusterConfiguration(
@@ -55,6 +58,16 @@ public sealed class BusyHandoverTests : IDisposable
         _canRepair = true;
         while (!_handover.IsDone) Assert.Null(await _handover.StepAsync().Soon());
         Assert.Equal(Samples.Key(7), Assert.Single(_repaired));
+    }
+
+    [Fact]
+    public async Task A_brief_refusal_causes_no_scan()
+    {
+        _instead = (_, request) => request is PeerRequest.Changes ? new PeerReply.Unreachable("down") : null;
+        Assert.Null(await _handover.StepAsync().Soon());
+        _instead = null;
+        while (!_handover.IsDone) Assert.Null(await _handover.StepAsync().Soon());
+        Assert.All(_bench.Links[1].Requests.OfType<PeerRequest.Heads>(), request => Assert.True(request.MayCoverAll));
     }
 
     private Task<bool> RepairAsync(Key key)

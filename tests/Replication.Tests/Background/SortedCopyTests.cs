@@ -96,6 +96,18 @@ public sealed class SortedCopyTests : IDisposable
         Assert.Equal(0, Pages);
     }
 
+    [Theory]
+    [InlineData(3, false), InlineData(int.MaxValue, true)]
+    public async Task A_peer_is_scanned_only_if_it_keeps_refusing_the_comparison(int refusals, bool isScanned)
+    {
+        Own.PutAll(Samples.Keys(Keys), 2, "x");
+        Peer.Store.PutAll([Samples.Key(77)], 3, "y");
+        Peer.Instead = request =>
+            request is PeerRequest.Changes && refusals-- > 0 ? new PeerReply.Unreachable("down") : null;
+        Assert.Equal(Keys + 1, await Make(settles: true).RunAsync(0, default).Soon());
+        Assert.Equal(isScanned, Pages > 0);
+    }
+
     [Fact]
     public async Task Nothing_counts_as_examined_while_a_differing_key_cannot_be_fetched()
     {

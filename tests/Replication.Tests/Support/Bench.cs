@@ -15,13 +15,14 @@ internal sealed class Bench : ITermSource, INodeState
 {
     private readonly TermAllocator _terms = new(A, () => 1);
 
-    public Bench(int voters = 3, ParkedTerms? parked = null)
+    public Bench(int voters = 3, ParkedTerms? parked = null, ReplicationTiming? timing = null)
     {
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
         Quorum = Quorum.Of(NodeSet.First(voters), 0);
         var links = ImmutableArray<IReplicaLink>.CastUp(Links);
         Cluster = new(
-            this, new FixedLinks(links), this, new(A, Guid.NewGuid()), new(), Time, 7, parked ?? new(), new());
+            this, new FixedLinks(links), this, new(A, Guid.NewGuid()), timing ?? new(), Time, 7, parked ?? new(),
+            new());
     }
 
     public static NodeId A { get; } = NodeId.Parse("A");
@@ -57,11 +58,12 @@ internal sealed class Bench : ITermSource, INodeState
     public void Pass(int milliseconds) => Time.Advance(TimeSpan.FromMilliseconds(milliseconds));
 
     /// <summary>Moves the clock, in short steps, until the task has ended.</summary>
-    public async Task<T> PassUntilAsync<T>(Task<T> task)
+    /// <param name="step">The milliseconds in one step.</param>
+    public async Task<T> PassUntilAsync<T>(Task<T> task, int step = 10)
     {
         await Poll.UntilAsync("it has ended", () =>
         {
-            Pass(10);
+            Pass(step);
             return task.IsCompleted;
         });
         return await task;
@@ -94,8 +96,12 @@ internal sealed class WatchedTime(DateTimeOffset start) : FakeTimeProvider(start
     /// <summary>The timers that were created and have not fired, disposed ones included.</summary>
     public int Pending => Volatile.Read(ref _pending);
 
+    /// <summary>The delay of the timer that was created last.</summary>
+    public TimeSpan LastDelay { get; private set; }
+
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
+        LastDelay = dueTime;
         var timer = base.CreateTimer(
             given =>
             {

@@ -106,6 +106,7 @@ internal static class Knobs
         Size(typeof(HiddenRevisions), "Parallel", 1, 2),
         Size(typeof(Engine.Histories), "PurgePage", 1, 2),
         Throttle(typeof(CensusComparison), "RowsPerChange", 0, 1),
+        Throttle(typeof(CensusComparison), "RowsPerLookup", 0, 1),
     ];
 
     /// <summary>The size of a page or a cache.</summary>
