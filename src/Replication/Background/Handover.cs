@@ -20,6 +20,9 @@ internal sealed class Handover(
     /// <summary>The most repairs that run in parallel. Each may carry 1 MiB.</summary>
     private const int Parallel = 16;
 
+    /// <summary>How often a page of differing keys is tried before the handover starts over.</summary>
+    private const int TriesOfPage = 3;
+
     private const string RepairFailed = "a key could not be written to both majorities";
 
     private readonly Quorum _quorum = joint.ToQuorum();
@@ -34,8 +37,14 @@ internal sealed class Handover(
     /// <summary>Whether a <see cref="CensusComparison"/> has failed, so that ranges must be compared.</summary>
     private bool _needsRanges;
 
-    /// <summary>The keys that are left to repair after censuses have proven all others; null until then.</summary>
+    /// <summary>The pages of keys that are left after censuses have proven all others; null until then.</summary>
     private Queue<Key[]>? _unproven;
+
+    /// <summary>The replicas whose censuses matched: a majority of both sets, which has stored the seal.</summary>
+    private List<IReplicaLink> _sealedReplicas = [];
+
+    /// <summary>How often the first page of <see cref="_unproven"/> has failed.</summary>
+    private int _failuresOfPage;
 
     /// <summary>Rows of each replica in one page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
@@ -98,17 +107,21 @@ internal sealed class Handover(
 
         // A key that differs at any one of the replicas is not proven, whatever the others hold.
         var keys = differing.Select(row => row.Key).Distinct().ToList();
-        _unproven = new(keys.Chunk(Parallel));
+        _unproven = new(keys.Chunk(PageRows));
+        _sealedReplicas = peers.ConvertAll(peer => peer.link);
+        _failuresOfPage = 0;
         Interlocked.Add(ref _proven, Math.Max(0, replica.Store.Count - keys.Count));
     }
 
-    /// <summary>Repairs the next keys that the censuses have not proven.</summary>
+    /// <summary>Proves or repairs the next page of keys that the censuses have not proven.</summary>
     private async Task<string?> RepairNextAsync(Queue<Key[]> unproven)
     {
         if (unproven.TryPeek(out var keys))
         {
-            if (!await RepairAllAsync(keys))
+            if (!await RepairAllAsync(await StillDifferingAsync(keys)))
             {
+                if (++_failuresOfPage < TriesOfPage) return RepairFailed;
+
                 // Start over instead of insisting: a key that is contended, or that full disks refuse, may be proven
                 // by the next comparison without a write.
                 _unproven = null;
@@ -116,14 +129,40 @@ internal sealed class Handover(
                 return RepairFailed;
             }
             unproven.Dequeue();
+            _failuresOfPage = 0;
             Interlocked.Add(ref _proven, keys.Length);
         }
         IsDone = unproven.Count == 0;
         return null;
     }
 
-    private async Task<bool> RepairAllAsync(IEnumerable<Key> keys) =>
-        !(await Task.WhenAll(keys.Select(repair))).Contains(false);
+    /// <summary>Leaves out the keys for which all sealed replicas now hold the same entry (rule R161).</summary>
+    private async Task<IEnumerable<Key>> StillDifferingAsync(Key[] keys)
+    {
+        // This request carries no seal, so only the replicas that are known to have stored it may be counted.
+        var request = new PeerRequest.Ballots(keys) { ConfigurationEpoch = joint.ConfigurationEpoch };
+        var replies = await Task.WhenAll(_sealedReplicas.Select(link => link.AskAsync(request, cluster)));
+        var answers = replies.OfType<PeerReply.Ballots>().Where(answer => answer.Held.Count == keys.Length).ToList();
+
+        // Fewer replicas may not be a quorum, and ballots of different clear epochs need not name the same entry.
+        if (answers.Count != replies.Length || answers.Any(answer => answer.Epoch != answers[0].Epoch)) return keys;
+        return keys.Where((_, index) => !IsHeldByAll(index));
+
+        bool IsHeldByAll(int index)
+        {
+            // No ballot is reported for an entry that a clear hides, so absence is left to a proposal.
+            var accepted = answers[0].Held[index].Accepted;
+            return !accepted.IsNone && answers.All(answer => answer.Held[index].Accepted == accepted);
+        }
+    }
+
+    private async Task<bool> RepairAllAsync(IEnumerable<Key> keys)
+    {
+        foreach (var chunk in keys.Chunk(Parallel))
+            if ((await Task.WhenAll(chunk.Select(repair))).Contains(false))
+                return false;
+        return true;
+    }
 
     private async Task<string?> ProveEachAsync(Request.Seal seal)
     {
@@ -138,9 +177,8 @@ internal sealed class Handover(
         // Stop at the end of the shortest page. Beyond it, a replica's unread keys would look absent (rule R75).
         var last = pages.Select(page => page.Answer.Last).OfType<string>().Min(KeyOrder.Instance);
         var keys = HeldBy(pages, last);
-        foreach (var chunk in keys.Where(key => !IsProven(key.Value, pages)).Chunk(Parallel))
-            if (!await RepairAllAsync(chunk.Select(key => key.Key)))
-                return RepairFailed;
+        var unproven = keys.Where(key => !IsProven(key.Value, pages)).Select(key => key.Key);
+        if (!await RepairAllAsync(unproven)) return RepairFailed;
         Advance(keys.Count, last);
         return null;
     }

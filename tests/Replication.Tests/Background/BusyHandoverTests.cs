@@ -48,12 +48,31 @@ public sealed class BusyHandoverTests : IDisposable
         Assert.All(digests, request => Assert.True(request is { MayCoverAll: true, Seal: not null }));
     }
 
-    [Fact]
-    public async Task A_repair_that_fails_is_repeated_before_the_handover_ends()
+    [Theory]
+    [InlineData("equal", 0), InlineData("absent", 1), InlineData("other epoch", 1), InlineData("silent", 1)]
+    public async Task A_key_needs_no_repair_once_all_sealed_replicas_report_the_same_entry(string state, int repairs)
+    {
+        Assert.Null(await _handover.StepAsync().Soon());
+        foreach (var link in _bench.Links) link.Store.PutAll([Samples.Key(7)], 99, state == "absent" ? null : "z");
+        _instead = (link, request) =>
+        {
+            if (link != _bench.Links[1]) return null;
+            if (state == "silent") return new PeerReply.Unreachable("down");
+            return state == "other epoch" ? (PeerReply.Ballots)link.Answer(request) with { Epoch = 9 } : null;
+        };
+        Assert.Null(await _handover.StepAsync().Soon());
+        Assert.True(_handover.IsDone);
+        Assert.Equal(repairs, _repaired.Count);
+    }
+
+    [Theory]
+    [InlineData(2, false), InlineData(3, true)]
+    public async Task A_repair_that_fails_is_repeated_before_the_handover_starts_over(int failures, bool startsOver)
     {
         _canRepair = false;
         Assert.Null(await _handover.StepAsync().Soon());
-        Assert.NotNull(await _handover.StepAsync().Soon());
+        for (var i = 0; i < failures; i++) Assert.NotNull(await _handover.StepAsync().Soon());
+        Assert.Equal(startsOver, _handover.Proven == 0);
         Assert.False(_handover.IsDone);
         _canRepair = true;
         while (!_handover.IsDone) Assert.Null(await _handover.StepAsync().Soon());
