@@ -97,6 +97,8 @@ internal static class VoterChangeMutants
             typeof(Handover), "CompareAsync", "PageRows, seal)", "PageRows)")),
         In("recent-key-handed-over", "a handover skips the keys in which censuses differ", new(
             typeof(Handover), "CompareCensusesAsync", "keys.Chunk(", "keys.Take(0).Chunk(")),
+        In("old-key-handed-over", "a comparison ignores the replicas whose censuses do not match", new(
+            typeof(CensusComparison), "FindDifferencesAsync", "found.All(", "found.Any(")),
     ];
 
     private static Mutant In(string scenario, string name, Edit edit) =>

@@ -82,6 +82,22 @@ internal static class FillScenarios
         stage.Expect('A', key, 2);
     }
 
+    /// <summary>
+    /// A has missed a write that is older than the window of changes, and becomes the only voter. Its own census
+    /// matches its snapshot, but those of B and C do not (rule R161).
+    /// </summary>
+    public static void OldKeyIsHandedOver(Stage stage)
+    {
+        var key = Key.From("old");
+        FillForCensuses(stage);
+        WriteOnlyTo(stage, "BC", key, 2);
+        for (var i = 0; i < 20; i++) stage.Write('B', Key.From($"n{i}"), 1);
+        stage.Pass(200);
+        if (stage['A'].Disk.Content.Read(key)?.Entry is not null) throw new Violation(key, "A has not missed the key");
+        stage.ChangeTo('B', "A");
+        stage.Expect('A', key, 2);
+    }
+
     /// <summary>A handover that meets no difference still carries the floor of the revisions.</summary>
     public static void EqualDigests(Stage stage)
     {

@@ -34,6 +34,7 @@ internal static class VoterChangeScenarios
             ["same-keys"] = (3, FillScenarios.SameKeysUnderOtherBallots),
             ["equal-digests"] = (3, FillScenarios.EqualDigests),
             ["recent-key-handed-over"] = (3, FillScenarios.RecentKeyIsHandedOver),
+            ["old-key-handed-over"] = (3, FillScenarios.OldKeyIsHandedOver),
             ["among-older-nodes"] = (3, UpgradeScenarios.AmongOlderNodes),
             ["three-releases"] = (3, UpgradeScenarios.ThreeReleases),
             ["waits-beside-a-majority"] = (5, UpgradeScenarios.WaitsBesideAMajority),
