@@ -28,7 +28,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         {
             var (one, other) = i % 2 == 0 ? (b, c) : (c, b);
             Assert.Equal("before", await one.TextAsync(key));
-            Assert.Equal(new WriteResult.Committed(2, false), await other.SetAsync(key, "after"));
+            Assert.Equal(new WriteResult.Committed(3, false), await other.SetAsync(key, "after"));
             Assert.Equal("after", await one.TextAsync(key));
         })).Soon();
         output.WriteLine($"{keys.Length} keys read and written after {watch.ElapsedMilliseconds} ms");
