@@ -96,6 +96,31 @@ public sealed class SlowNodeTests
         await ServedByAsync(client, cluster.A);
     }
 
+    [Fact]
+    public async Task A_call_that_is_answered_after_the_slow_node_has_recovered_does_not_move_the_client()
+    {
+        await using var cluster = await StartAsync(2);
+        var client = ClientOf(cluster);
+        Announce(cluster, slow: "A");
+        await ServedByAsync(client, cluster.B);
+        var recovered = new TaskCompletionSource();
+        cluster.B.Fault = async (context, next) =>
+        {
+            if (context.Request.Path == "/late") await recovered.Task;
+            await next();
+        };
+        var late = client.GetStringAsync("late");
+        await Poll.UntilAsync("B holds the call", () => Count(cluster.B, "/late") == 1);
+
+        Announce(cluster, slow: null);
+        await ServedByAsync(client, cluster.A);
+        recovered.SetResult();
+        await late.Soon();
+
+        await client.GetStringAsync("next");
+        Assert.Equal(1, Count(cluster.A, "/next"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -28,6 +28,9 @@ internal sealed class NodePool : IDisposable
     /// </summary>
     private readonly ServerProbes? _probes;
 
+    /// <summary>The node that calls have passed over because it was slow, until an attempt fails there.</summary>
+    private volatile Server? _passedOver;
+
     private volatile Server[] _servers;
     private volatile TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -117,6 +120,7 @@ internal sealed class NodePool : IDisposable
     {
         ClientTelemetry.Failed(operation, Transport);
         Logger.AttemptFailed(operation, server.Name, reason);
+        if (server == _passedOver) _passedOver = null;
         _directory?.Failed(server);
     }
 
@@ -140,8 +144,11 @@ internal sealed class NodePool : IDisposable
         Follow();
         var before = Current;
         if (answered == before || answered == asked[0]) return;
-        // A slow node keeps its place, so that the client returns when it has recovered.
-        if (_probes?.WhySlow(before) is not null) return;
+
+        // A slow node keeps its place, so that the client returns when it has recovered. That is remembered, because
+        // the calls that have passed it over may be answered only after its recovery.
+        if (_probes?.WhySlow(before) is not null) _passedOver = before;
+        if (before == _passedOver) return;
         Logger.FailedOver(answered.Name, before.Name);
         lock (_gate) MoveTo(answered);
     }
