@@ -75,8 +75,11 @@ public sealed class AbandonedSiloTests : IDisposable
         silent.Start();
         var membership = await MembershipWithSiloAsync(((IPEndPoint)silent.LocalEndpoint).Port);
         var silos = new StartedSilos();
-        using (SiloLifecycleEvents.AllEvents.Subscribe(silos)) await RunSiloAsync(membership, SiloState.Down);
-        Assert.NotEmpty(silos.Lifecycles);
+
+        // On a slow machine, the first attempt may time out before its silo has begun to start.
+        using (SiloLifecycleEvents.AllEvents.Subscribe(silos))
+            await RunSiloAsync(membership, SiloState.Down, then: runner => Poll.UntilAsync(
+                "a silo has begun to start", () => !silos.Lifecycles.IsEmpty && runner.State == SiloState.Down));
         await Poll.UntilAsync("the silo is collected", () =>
         {
             GC.Collect();
