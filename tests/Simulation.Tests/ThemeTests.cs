@@ -117,8 +117,7 @@ public sealed class ThemeTests
 
     private static void Demand(bool isReached, string figures)
     {
-        if (Seeds.AreChosen) return;
         Report.Line(figures);
-        Assert.True(isReached, figures);
+        if (!Seeds.AreChosen) Assert.True(isReached, figures);
     }
 }
