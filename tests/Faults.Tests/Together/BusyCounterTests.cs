@@ -28,8 +28,8 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
     {
         await using var cluster = new LocalCluster(membership: "quorum");
         await cluster.StartAsync();
-        var ownerId = Rendezvous.Owner("count", cluster.Nodes.Select(node => NodeId.Parse(node.Name)).ToArray());
-        var (victim, random) = (cluster.Nodes.Single(node => node.Name == $"{ownerId}"), new Random(Settings.Seed));
+        var victim = await OwnerAsync(cluster);
+        var random = new Random(Settings.Seed);
         using var client = new HttpKeyValueClient(new() { Nodes = { cluster.A.Http, cluster.B.Http, cluster.C.Http } });
         await using var orleans = overOrleans
             ? new RemoteOrleansClient(cluster.Nodes.Select(node => node.Gateway), Process.Start)
@@ -67,12 +67,28 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
             await victim.JoinedAsync();
             await callers.ProgressAsync();
             if (overOrleans) return;
-            var enough = await ServedAsync() + (10 * CallerCount);
-            await Poll.UntilAsync(
-                "the callers use the owner again", async () => await ServedAsync() >= enough, state: callers.ToString);
+            var before = await Task.WhenAll(cluster.Nodes.Select(ServedAsync));
+            var served = cluster.Nodes.Zip(before).ToDictionary();
+            await Poll.UntilAsync("the callers use the owner again", async () =>
+            {
+                victim = await OwnerAsync(cluster);
+                return await ServedAsync(victim) >= served[victim] + (10 * CallerCount);
+            }, state: callers.ToString);
         }
-
-        async Task<long> ServedAsync() => (await victim.Client.GetAsync("/_/cluster")).MustBe(200).Json()
-            .GetProperty("process").GetProperty("requests").GetInt64();
     }
+
+    /// <summary>The current owner of the counter. A node that keeps pausing counts as slow, and owns nothing.</summary>
+    private static async Task<Node> OwnerAsync(LocalCluster cluster)
+    {
+        var status = (await cluster.A.Client.GetAsync("/_/cluster")).MustBe(200).Json();
+        var eligible = status.GetProperty("nodes").EnumerateArray()
+            .Where(node => node.GetProperty("slow").GetString() is null)
+            .Select(node => NodeId.Parse(node.GetProperty("node").GetString()!));
+        var owner = Rendezvous.Owner("count", eligible.ToArray());
+        return cluster.Nodes.Single(node => node.Name == $"{owner}");
+    }
+
+    private static async Task<long> ServedAsync(Node node) =>
+        (await node.Client.GetAsync("/_/cluster")).MustBe(200).Json()
+            .GetProperty("process").GetProperty("requests").GetInt64();
 }
