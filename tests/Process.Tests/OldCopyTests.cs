@@ -23,11 +23,7 @@ public sealed class OldCopyTests(BareCluster shared, ITestOutputHelper output) :
         a.Start();
         await Poll.UntilAsync("A says that its disk went backward", async () => await HasNoVoteAsync(a));
         (await a.Client.GetAsync("/_/health/ready")).MustBe(503);
-
-        // A proposes nothing itself. But if its start made it look slow, it forwards the put to a voter.
-        var put = await a.Client.PutAsync("k0", "100");
-        Assert.True(put.Status is 200 or 503, $"{put}");
-        Assert.Equal(put.IsSuccess ? "100" : "0", (await c.Client.GetAsync("k0")).MustBe(200).Value());
+        await AmnesiaTests.PutWithoutVoteAsync(cluster, "k0");
         (await b.Client.PutAsync("k0", "200")).MustBe(200);
         for (var i = 1; i < 20; i++)
             Assert.Equal($"{i}", (await c.Client.GetAsync($"k{i}")).MustBe(200).Value());
