@@ -82,7 +82,8 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
     {
         // A node of 0.3 ignores "floor", and answers with a page.
-        var (request, why) = (BackupPages.Request("/_/backup?floor&limit=1"), OldNodes);
+        var request = BackupPages.Request("/_/backup?floor&limit=1");
+        var why = OldNodes;
         try
         {
             foreach (var server in servers.Servers)

@@ -64,7 +64,7 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         // The cluster's own keys use no grain: they include the membership table, on which the silo depends.
         var grains = key.IsVital ? null : _grains;
 
-        // A one-off operation is no sign that the key is in use, so it leaves nothing in the cache.
+        // A one-off operation does not mean that the key is in use, so it leaves nothing in the cache.
         var isOneOff = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
 
         // An activation costs more than a write, and evicts another grain. So the first change of an idle key only
