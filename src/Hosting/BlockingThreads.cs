@@ -6,21 +6,23 @@ namespace OrleansKv.Hosting;
 /// </summary>
 internal sealed class BlockingThreads(string name, int maxThreads)
 {
-    private static readonly TimeSpan IdleLifetime = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// The work that no thread has taken yet. Also the lock for <c>_threads</c> and <c>_idleThreads</c>.
-    /// </summary>
+    /// <summary>The work that no thread has taken yet. Also the lock for the other fields.</summary>
     private readonly Queue<Action> _waiting = new();
     private int _threads;
     private int _idleThreads;
+
+    /// <summary>Whether an idle thread has been woken, and has not looked at the queue yet.</summary>
+    private bool _isWaking;
+
+    /// <summary>How long a thread waits for work before it ends.</summary>
+    public TimeSpan IdleLifetime { get; init; } = TimeSpan.FromSeconds(10);
 
     public void Run(Action work)
     {
         lock (_waiting)
         {
             _waiting.Enqueue(work);
-            Monitor.Pulse(_waiting);
+            WakeOne();
             if (_waiting.Count <= _idleThreads || _threads == maxThreads) return;
             _threads++;
         }
@@ -56,12 +58,32 @@ internal sealed class BlockingThreads(string name, int maxThreads)
         {
             var wasWoken = true;
             _idleThreads++;
-            while (_waiting.Count == 0 && wasWoken) wasWoken = Monitor.Wait(_waiting, IdleLifetime);
+            while (_waiting.Count == 0 && wasWoken)
+            {
+                wasWoken = Monitor.Wait(_waiting, IdleLifetime);
+                _isWaking = false;
+            }
             _idleThreads--;
-            if (_waiting.TryDequeue(out var work)) return work;
+            if (_waiting.TryDequeue(out var work))
+            {
+                // This item may block, so the remaining ones need another thread.
+                WakeOne();
+                return work;
+            }
             _threads--;
             return null;
         }
+    }
+
+    /// <summary>
+    /// Wakes an idle thread for the waiting work, unless one is already waking up. Called under the lock. Waking a
+    /// thread costs more than a read from the kernel's page cache, so a burst of such reads should wake only a few.
+    /// </summary>
+    private void WakeOne()
+    {
+        if (_isWaking || _idleThreads == 0 || _waiting.Count == 0) return;
+        _isWaking = true;
+        Monitor.Pulse(_waiting);
     }
 
     private sealed class LoopContext(BlockingThreads threads) : SynchronizationContext
