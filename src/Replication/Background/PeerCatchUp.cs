@@ -319,7 +319,10 @@ internal sealed class PeerCatchUp(
         var refused = new List<Key>();
         for (var done = 0; done < keys.Length;)
         {
-            var asked = keys[done..(done + Math.Min(keys.Length - done, pace.StepRecords))];
+            // A comparison of censuses can find many pages of keys, and a peer closes the connection if one request
+            // names more than a page.
+            var limit = Math.Min(Page, pace.StepRecords);
+            var asked = keys[done..Math.Min(keys.Length, done + limit)];
             // Read before the request: the writer must know of every erasure that follows the peer's answer.
             var generation = replica.Erasures.Generation;
             var answer = await AskAsync(new PeerRequest.Entries(asked)).WaitAsync(cancellation);

@@ -51,6 +51,24 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_differences_that_censuses_reveal_are_fetched_one_page_at_a_time()
+    {
+        const int Common = 70_000; // enough for a comparison to look back 4,000 changes (rule R160)
+        const int Missed = Limits.PageKeys + 500;
+        _bench.Links[0].Store.PutAll(Samples.Keys(Common), 1, "x");
+        Theirs.PutAll(Samples.Keys(Common), 1, "x");
+        Theirs.PutAll(Samples.Keys(Missed), 2, "y");
+        _catchUp = Make(beginsSorted: true);
+
+        await RunToEndAsync();
+
+        var fetches = Peer.Requests.OfType<PeerRequest.Entries>();
+        Assert.Equal([Limits.PageKeys, 500], fetches.Select(fetch => fetch.Keys.Count));
+        Assert.Empty(Peer.Requests.OfType<PeerRequest.Copy>());
+        Assert.All(Samples.Keys(Missed), key => Assert.Equal(Theirs.Read(key), _own.Read(key)));
+    }
+
+    [Fact]
     public async Task A_page_that_ends_exactly_at_the_peers_last_change_is_the_last()
     {
         Theirs.PutAll(Samples.Keys(PeerCatchUp.ShortPage), 1, "x");
@@ -290,10 +308,13 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
 
     private long Progress => _own.Progress(Samples.B, Theirs.Identity.DiskId);
 
-    private PeerCatchUp Make(int recordsPerSecond = 0) => new(
+    private PeerCatchUp Make(int recordsPerSecond = 0, bool beginsSorted = false) => new(
         Peer, Theirs.Identity.DiskId,
         () => new PeerStatus(true, Theirs.LastChange, 0, 0, 0, Theirs.State.Epoch, false), _replica, RepairAsync,
-        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time, () => 0));
+        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time, () => 0))
+    {
+        BeginsSorted = () => beginsSorted,
+    };
 
     private Task<bool> RepairAsync(Key key)
     {

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -44,6 +45,7 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
 
     public void Send(PeerRequest request, Action<PeerReply> reply)
     {
+        CheckEncoding(request);
         Requests.Add(request);
         if (Takes is not null) Takes(request, reply);
         else if (Instead?.Invoke(request) is { } other) reply(other);
@@ -78,6 +80,15 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
         PeerRequest.Recall m => new PeerReply.Recalled(new DroppedIds().Recall(m.Query)), // as after a restart
         _ => throw new InvalidOperationException($"{request}"),
     };
+
+    /// <summary>Throws if a real peer could not decode the request, for example because it exceeds a limit.</summary>
+    private static void CheckEncoding(PeerRequest request)
+    {
+        var written = new ByteWriter();
+        PeerRequestCodec.Write(written, request);
+        var reader = new ByteReader(written.ToArray());
+        PeerRequestCodec.Read(ref reader, request.ConfigurationEpoch);
+    }
 
     private Reply Apply(Request request)
     {
