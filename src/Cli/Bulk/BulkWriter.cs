@@ -9,7 +9,8 @@ using OrleansKv.Backups;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// Writes entries as the JSON lines of an export, which <see cref="BulkLine"/> reads back byte for byte.
+/// Writes entries as the JSON lines of an export, which <see cref="BulkLine"/> reads back byte for byte,
+/// except for the JSON values that <see cref="AsListed"/> changes.
 /// </summary>
 internal static class BulkWriter
 {

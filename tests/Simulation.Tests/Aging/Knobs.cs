@@ -106,7 +106,9 @@ internal static class Knobs
         Size(typeof(HiddenRevisions), "Parallel", 1, 2),
         Size(typeof(Engine.Histories), "PurgePage", 1, 2),
         Throttle(typeof(CensusComparison), "RowsPerChange", 0, 1),
-        Throttle(typeof(CensusComparison), "RowsPerLookup", 0, 1),
+        // With 0, a comparison may make any number of lookups. With 1,000, it gives up after its first one.
+        new(typeof(CensusComparison), "RowsPerLookup", (plan, dice) =>
+            plan.DemandsProgress ? null : dice.Pick(0, 1000)),
     ];
 
     /// <summary>The size of a page or a cache.</summary>
