@@ -53,17 +53,24 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     [Fact]
     public async Task The_differences_that_censuses_reveal_are_fetched_one_page_at_a_time()
     {
-        const int Common = 70_000; // enough for a comparison to look back 4,000 changes (rule R160)
-        const int Missed = Limits.PageKeys + 500;
+        const int Common = 4200; // with fewer rows, a scan would be cheaper than the comparison (rule R160)
+        const int Missed = Limits.PageKeys + 10;
         _bench.Links[0].Store.PutAll(Samples.Keys(Common), 1, "x");
         Theirs.PutAll(Samples.Keys(Common), 1, "x");
-        Theirs.PutAll(Samples.Keys(Missed), 2, "y");
+        Theirs.PutAll(Samples.Keys(1), 2, "y");
+        Peer.Instead = request =>
+        {
+            // The second request for a census is the first one of the comparison.
+            if (request is PeerRequest.Heads && Peer.Requests.OfType<PeerRequest.Heads>().Count() == 2)
+                Theirs.PutAll(Samples.Keys(Missed), 3, "z");
+            return null;
+        };
         _catchUp = Make(beginsSorted: true);
 
         await RunToEndAsync();
 
         var fetches = Peer.Requests.OfType<PeerRequest.Entries>();
-        Assert.Equal([Limits.PageKeys, 500], fetches.Select(fetch => fetch.Keys.Count));
+        Assert.Equal([Limits.PageKeys, 10], fetches.Select(fetch => fetch.Keys.Count));
         Assert.Empty(Peer.Requests.OfType<PeerRequest.Copy>());
         Assert.All(Samples.Keys(Missed), key => Assert.Equal(Theirs.Read(key), _own.Read(key)));
     }
@@ -314,6 +321,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time, () => 0))
     {
         BeginsSorted = () => beginsSorted,
+        PageRows = 16,
     };
 
     private Task<bool> RepairAsync(Key key)
