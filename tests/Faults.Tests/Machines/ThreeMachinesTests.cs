@@ -6,7 +6,11 @@ namespace OrleansKv.Faults.Machines;
 /// A cluster on several machines, with names, TLS, tokens and the membership in the store, as an operator sets it up
 /// and keeps it running.
 /// </summary>
-/// <remarks>docs/operations.md, Three machines.</remarks>
+/// <remarks>
+/// docs/operations.md, Three machines. Each run of kv is a new process, which has two seconds for its first TLS
+/// handshake. Beside the load of another test, that is not always enough.
+/// </remarks>
+[Collection(WholeMachineCollection.Name)]
 public sealed class ThreeMachinesTests(ThreeMachines machines, ITestOutputHelper output)
     : IClassFixture<ThreeMachines>, IAsyncLifetime
 {
