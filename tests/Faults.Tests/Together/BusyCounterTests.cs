@@ -39,7 +39,8 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         callers.Start("increments", CallerCount, every, () => orleans is null
             ? counter.IncrementAsync(client)
             : counter.IncrementAsync(key => orleans.IncrementAsync(nameof(IKeyGrain), key)));
-        await RecoverAsync();
+        await victim.JoinedAsync();
+        await CallersReturnAsync();
         for (var i = 1; i <= faults; i++)
         {
             // After a failure, an Orleans client uses one gateway for a while, which need not be the owner.
@@ -61,10 +62,15 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         output.WriteLine($"seed {Settings.Seed}: {callers}");
         Assert.False(callers.HasViolations, $"{callers}");
 
-        // The client avoids a node that has failed for a while. A fault in that time would meet none of its requests.
         async Task RecoverAsync()
         {
             await victim.JoinedAsync();
+            await Task.WhenAll(CallersReturnAsync(), Callers.SeparateFaultsAsync());
+        }
+
+        // The client avoids a node that has failed for a while. A fault in that time would meet none of its requests.
+        async Task CallersReturnAsync()
+        {
             await callers.ProgressAsync();
             if (overOrleans) return;
             var before = await Task.WhenAll(cluster.Nodes.Select(ServedAsync));

@@ -21,7 +21,7 @@ internal sealed class Callers : IAsyncDisposable
 
     public bool HasViolations => !_violations.IsEmpty;
 
-    /// <summary>How long a fault or a pause lasts. No verdict depends on it.</summary>
+    /// <summary>Lets a fault or a pause last.</summary>
     public static async Task HoldAsync(double seconds)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(seconds));
@@ -49,6 +49,13 @@ internal sealed class Callers : IAsyncDisposable
             $"all callers are served after {Phase}",
             () => HasViolations || before.All(kind => _rounds[kind.Key] > kind.Value), state: ToString);
     }
+
+    /// <summary>
+    /// Waits until a retry no longer searches back to the last fault; a node adds six seconds to its age. A fault can
+    /// leave some ids of a busy key on one node alone (rule R70), so outcomes may be forgotten if the next one comes
+    /// sooner.
+    /// </summary>
+    public static Task SeparateFaultsAsync() => HoldAsync(seconds: 7);
 
     /// <summary>Lets the calls in progress finish.</summary>
     public Task StopAsync()

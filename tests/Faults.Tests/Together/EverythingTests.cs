@@ -30,7 +30,7 @@ public sealed class EverythingTests(ITestOutputHelper output)
                 {
                     output.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {callers.Phase = fault.Name}");
                     await fault.RunAsync();
-                    await callers.ProgressAsync();
+                    await Task.WhenAll(callers.ProgressAsync(), Callers.SeparateFaultsAsync());
                 }
                 Results.Append("progress.log", $"{time.Elapsed:hh\\:mm\\:ss} {callers}");
             }
