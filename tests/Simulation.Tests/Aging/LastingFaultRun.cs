@@ -106,6 +106,9 @@ internal sealed class LastingFaultRun
         if (_fault.KeepsShareTerms)
         {
             var created = _load.CreatedAt.Where(key => key.Value > began).Select(key => key.Key).ToList();
+
+            // Without silos, the node that receives a second put takes the key over, which costs a prepare (rule R110).
+            if (!_world.Plan.HasGrains) created.RemoveAll(_load.Rewritten.Contains);
             DemandFew(PreparesOf(created, began), created.Count, percent: 10, "prepares were needed for new keys");
         }
     }

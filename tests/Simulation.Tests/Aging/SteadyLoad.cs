@@ -22,6 +22,9 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     /// <summary>The keys that are written once, and never touched again.</summary>
     public List<Key> Settings { get; } = [];
 
+    /// <summary>The keys that have had a second put.</summary>
+    public HashSet<Key> Rewritten { get; } = [];
+
     /// <summary>
     /// Milliseconds within which each change that begins now must end with a known outcome; null: none.
     /// </summary>
@@ -50,7 +53,7 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     {
         var ttl = Dice.Between(500, 8000);
         Send(key, world.NewPut() with { Ttl = ttl });
-        if (Dice.Chance(0.2)) world.Loop.After(ttl / 2, () => Send(key, world.NewPut() with { Ttl = ttl }));
+        if (Dice.Chance(0.2)) world.Loop.After(ttl / 2, () => Rewrite(key, world.NewPut() with { Ttl = ttl }));
         else if (Dice.Chance(0.2)) world.Loop.After(ttl + 300, () => _ask.Get(Dice.Pick(nodes), key, _ => { }));
     }
 
@@ -71,8 +74,14 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     private void PutAndRetry(Key key, Change delete)
     {
         const int Age = 2000;
-        world.Loop.After(Age / 2, () => Send(key, world.NewPut()));
+        world.Loop.After(Age / 2, () => Rewrite(key, world.NewPut()));
         world.Loop.After(Age, () => _ask.Change(Dice.Pick(nodes), key, delete with { Age = Age }, _ => { }));
+    }
+
+    private void Rewrite(Key key, Change put)
+    {
+        Rewritten.Add(key);
+        Send(key, put);
     }
 
     private void Send(Key key, Change change)
