@@ -10,15 +10,23 @@ public static class Reaper
 {
     private const string Script = """
         trap '' INT TERM HUP
+        # The system reuses process ids, so a process is known by its id and its start time.
+        started() {
+          if [ -d /proc/self ]; then read -r stat <"/proc/$1/stat" && set -- ${stat##*) } && echo "${20}"
+          else ps -o lstart= -p "$1" | tr -d ' '; fi
+        } 2>/dev/null
         running= mounted=
         while read -r verb pid; do
           [ "$verb" = mounted ] && { mounted="$mounted $pid"; continue; }
           rest=
-          for other in $running; do [ "$other" = "$pid" ] || rest="$rest $other"; done
+          for other in $running; do [ "${other%@*}" = "$pid" ] || rest="$rest $other"; done
           running=$rest
-          [ "$verb" = forget ] || running="$running $pid"
+          [ "$verb" = forget ] || running="$running $pid@$(started "$pid")"
         done
-        for pid in $running; do kill -9 "$pid"; done
+        for process in $running; do
+          pid=${process%@*}
+          [ "$process" != "$pid@$(started "$pid")" ] || kill -9 "$pid" 2>/dev/null
+        done
         for path in $mounted; do fsfreeze -u "$path"; umount -l "$path"; done
         rm -rf "$0"
         """;
