@@ -94,11 +94,13 @@ public sealed class RevisionSurveyTests : IDisposable
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.StopAsync("A");
-        for (var i = 0; i < 5; i++) await cluster.SetAsync("B", "cleared", "v");
+        for (var i = 0; i < 4; i++) await cluster.SetAsync("B", "cleared", "v");
+        // Not always revision 5: the first put skips a number if it meets the takeover from A, which owns the key.
+        var cleared = Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("B", "cleared", "v"));
         await cluster["B"].Store.ClearAsync(0, default);
         await cluster.StartAsync("A");
         await cluster.ReadyAsync("A", "B", "C");
-        Assert.Equal(5, await cluster["A"].Store.HighestRevisionAsync(default));
+        Assert.Equal(cleared.Revision, await cluster["A"].Store.HighestRevisionAsync(default));
 
         await cluster.StopAsync("A");
         await cluster["B"].Store.ClearAsync(100, default);
@@ -106,7 +108,8 @@ public sealed class RevisionSurveyTests : IDisposable
         var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("B", "k"));
         await cluster.StartAsync("A");
         await cluster.ReadyAsync("A", "B", "C");
-        Assert.Equal((102, 102), (deleted.Revision, await cluster["A"].Store.HighestRevisionAsync(default)));
+        Assert.InRange(deleted.Revision, 102, 103);
+        Assert.Equal(deleted.Revision, await cluster["A"].Store.HighestRevisionAsync(default));
     }
 
     private static Ballot BallotOf(long revision) => new(revision, NodeId.Parse("B"), 1, 1);
