@@ -103,9 +103,11 @@ internal sealed class GrainKeyValueClient : IChangeClient
         (await _calls.GetHistoryAsync(Key.Existing(key).Text, cancellationToken).ConfigureAwait(false)).OrThrow();
 
     public IAsyncEnumerable<StoreEvent> WatchAsync(
-        string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        new GrainWatch(_store, _time, _logger, Key.CheckPrefix(prefix), options.Checked())
-            .RunAsync(cancellationToken);
+        string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var watch = new GrainWatch(_store, _time, _logger, Key.CheckPrefix(prefix), options.Checked());
+        return Detached.EnumerateAsync(watch.RunAsync(cancellationToken), cancellationToken);
+    }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         _calls.StatusAsync(cancellationToken);

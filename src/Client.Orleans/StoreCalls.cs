@@ -87,8 +87,8 @@ internal sealed class StoreCalls
         Operation operation, Func<TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
     {
-        var ended = await _loop.RunAsync<TReply>(
-            operation, Cluster, (_, maxWait, stop) => attempt(maxWait, stop), cancellation).ConfigureAwait(false);
+        var ended = await Detached.RunAsync(() => _loop.RunAsync<TReply>(
+            operation, Cluster, (_, maxWait, stop) => attempt(maxWait, stop), cancellation)).ConfigureAwait(false);
         if (ended is RetryResult<TReply>.Unknown(var reason)) _logger.OutcomeUnknown(operation.Name, reason);
         return ended;
     }

@@ -108,7 +108,7 @@ public interface IKeyValueClient
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default) =>
-        RangeCalls.FilterAsync(this, query, values, cancellationToken);
+        Detached.RunAsync(() => RangeCalls.FilterAsync(this, query, values, cancellationToken));
 
     /// <summary>
     /// Reads the revisions that a key has kept, newest first and linearizably. A key that no history policy covers has

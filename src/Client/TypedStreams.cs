@@ -22,11 +22,12 @@ public static class TypedStreams
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(type);
-        return client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
+        var entries = client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
         {
             var (value, error) = TypedCalls.TryDecode(entry.Value!, type);
             return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
         });
+        return Detached.EnumerateAsync(entries, cancellationToken);
     }
 
     /// <summary>
@@ -50,8 +51,9 @@ public static class TypedStreams
         ArgumentNullException.ThrowIfNull(type);
         if (options is { Values: false })
             throw new ArgumentException("A typed watch needs the values: omit Values = false.", nameof(options));
-        return client.WatchAsync(prefix, options, cancellationToken)
+        var events = client.WatchAsync(prefix, options, cancellationToken)
             .Select(e => e is StoreEvent.Put put ? Typed(put, type) with { Time = put.Time } : e);
+        return Detached.EnumerateAsync(events, cancellationToken);
     }
 
     private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type)

@@ -137,7 +137,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
 
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken);
+        Detached.EnumerateAsync(
+            EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken), cancellationToken);
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(node.Status with { BusyKeys = node.Engine.Sampler.Busiest(_caller.Grant) });
@@ -256,16 +257,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         _ => null,
     };
 
-    /// <summary>
-    /// Runs an operation with retries. It starts on this thread but on the default scheduler, so that the store's
-    /// continuations do not wait for the turns of a calling grain.
-    /// </summary>
+    /// <summary>Runs an operation with retries, whose continuations do not wait for a calling grain.</summary>
     private Task<RetryResult<T>> RunAsync<T>(
-        Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken)
-    {
-        var begin = new Task<Task<RetryResult<T>>>(
+        Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken) =>
+        Detached.RunAsync(
             () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => attempt(stop), cancellationToken));
-        begin.RunSynchronously(TaskScheduler.Default);
-        return begin.Unwrap();
-    }
 }

@@ -218,8 +218,8 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         try
         {
             var before = new KeyRange { Prefix = keys.Queue, To = _place, Descending = true };
-            var last = await client.ListRangeAsync(before, values: false, limit: 1, stop).FirstOrDefaultAsync(stop)
-                .ConfigureAwait(false);
+            var entries = client.ListRangeAsync(before, values: false, limit: 1, stop);
+            var last = await Detached.RunAsync(() => entries.FirstOrDefaultAsync(stop).AsTask()).ConfigureAwait(false);
             if (last is null || keys.IsWaiterKey(last.Key)) return last?.Key ?? keys.Holder;
         }
         catch (NotSupportedException)
