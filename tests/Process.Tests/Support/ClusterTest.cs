@@ -15,7 +15,8 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     public async Task DisposeAsync()
     {
         foreach (var cluster in _shared.Concat(_own)) Print(cluster.Log);
-        foreach (var cluster in _own) await cluster.DisposeAsync();
+        // Newest first: a cluster may use files of an earlier one, and would recreate them while they are deleted.
+        foreach (var cluster in Enumerable.Reverse(_own)) await cluster.DisposeAsync();
     }
 
     protected void Print(string text) => output.WriteLine(text);
