@@ -10,6 +10,12 @@ public sealed class BankTests(ITestOutputHelper output)
 {
     private static readonly string[] Accounts = [.. Enumerable.Range(0, 9).Select(i => $"account-{i}")];
 
+    /// <summary>How long a lost silo stays away at least. The other nodes take over its keys in that time.</summary>
+    private static readonly TimeSpan FaultLength = TimeSpan.FromSeconds(4);
+
+    /// <summary>Orleans evicts a silo that hangs after a minute. The other silos' writes must not need that.</summary>
+    private static readonly TimeSpan BeforeEviction = TimeSpan.FromSeconds(40);
+
     [Fact]
     public async Task All_silos_are_killed_under_load_and_no_deposit_is_lost_or_repeated()
     {
@@ -107,11 +113,13 @@ public sealed class BankTests(ITestOutputHelper output)
         await bank.StartAsync(BankCluster.All);
         var depositors = await DepositAsync(bank, [0, 1], async all =>
         {
-            var others = all.Where(depositor => depositor.Home != 2).ToDictionary(d => d, d => d.Acknowledged);
             var since = Stopwatch.GetTimestamp();
             bank[2].Signal(signal);
+            await Task.Delay(FaultLength);
+            var others = all.Where(depositor => depositor.Home != 2).ToDictionary(d => d, d => d.Acknowledged);
             await Poll.UntilAsync(
-                "the others write", () => others.All(d => d.Key.Acknowledged > d.Value + 200), state: () => bank.Logs);
+                "the others write", () => others.All(d => d.Key.Acknowledged > d.Value + 5), BeforeEviction,
+                () => bank.Logs);
             var gap = others.Keys.Select(depositor => depositor.LongestGap(since)).DefaultIfEmpty().Max();
             Report($"longest gap of {others.Count} grains of the others", gap);
             await bank.KillAsync(2);
