@@ -249,6 +249,11 @@ public sealed class Batch
         // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
         if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
 
+        // The expiry may come from a row that was never chosen, or from a lease that was renewed since. Only the very
+        // time that was found overdue proves that this value has expired (rule R25).
+        if (change.IsExpiry && Entry.ExpiresAt != change.Expiry.Milliseconds)
+            return (new WriteResult.ConditionFailed(Entry.Revision), null);
+
         // Building on an expired value would bring it back. The caller deletes it and proposes again (rule R19).
         if (change.BuildsOnOverdueValue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);

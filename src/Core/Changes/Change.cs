@@ -88,6 +88,9 @@ public sealed partial record Change
     /// <summary>The target revision of a <see cref="RaiseTombstone"/> request; 0 in any other change.</summary>
     internal long TombstoneFloor { get; private init; }
 
+    /// <summary>Whether the change is the delete of an expired value: see <see cref="Expire"/>.</summary>
+    internal bool IsExpiry { get; private init; }
+
     // Stage 2: routing. The node that received the request sets these for each dispatch.
 
     /// <summary>
@@ -187,6 +190,15 @@ public sealed partial record Change
     /// </summary>
     internal static Change RaiseTombstone(OperationId id, long floor) =>
         Delete(id, revision: 0) with { TombstoneFloor = floor, IsBulk = true };
+
+    /// <summary>
+    /// Creates the delete of an expired value, which applies only to a value with exactly this expiry (rule R25). The
+    /// tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion. The request must never be
+    /// forwarded, because a peer would take it for a plain delete.
+    /// </summary>
+    /// <param name="overdue">An expiry that the clocks of a majority have passed.</param>
+    internal static Change Expire(OperationId id, UnixTime overdue) =>
+        Delete(id) with { Expiry = overdue, IsExpiry = true, IsBulk = true };
 
     /// <summary>Stores a value.</summary>
     public static Change Set(

@@ -292,8 +292,8 @@ internal sealed class Expirer
     }
 
     /// <summary>
-    /// Deletes an expired value. The delete is conditional on the revision, so it is harmless if the key has changed
-    /// meanwhile.
+    /// Deletes an expired value. The delete is conditional on the expiry, so it is harmless if the key has changed
+    /// meanwhile, or this replica's entry was never chosen.
     /// </summary>
     private async Task ExpireAsync(Key key, Entry overdue)
     {
@@ -303,7 +303,7 @@ internal sealed class Expirer
         if (IsBehind()
             && (await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline))?.Entry?.Revision > overdue.Revision)
             _walk.CountOutdated();
-        else if (await _store.ExpireAsync(key, overdue) is WriteResult.Committed)
+        else if (await _store.ExpireAsync(key, new(overdue.ExpiresAt)) is WriteResult.Committed)
             _walk.CountExpired();
         else
             Requeue(key, Now + RetryAfter);

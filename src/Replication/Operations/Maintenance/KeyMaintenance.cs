@@ -12,9 +12,9 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// </summary>
 public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, LocalProposers proposers)
 {
-    /// <summary>Deletes an overdue value (rule R25).</summary>
-    internal Task<WriteResult> ExpireAsync(Key key, Entry overdue) =>
-        keys.ChangeAsync(key, KeyOperations.Expiry(cluster, overdue), cluster.Clock.Deadline);
+    /// <summary>Deletes the key's value if it has this expiry, which has passed (rule R25).</summary>
+    internal Task<WriteResult> ExpireAsync(Key key, UnixTime overdue) =>
+        keys.ChangeAsync(key, Change.Expire(cluster.Ids.Next(), overdue), cluster.Clock.Deadline);
 
     /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
     /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>

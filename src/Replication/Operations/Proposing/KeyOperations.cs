@@ -188,13 +188,6 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    /// <summary>
-    /// Creates the delete of an expired value. The tombstone keeps the expiry, by which a watcher distinguishes expiry
-    /// from deletion.
-    /// </summary>
-    public static Change Expiry(ClusterContext cluster, Entry overdue) =>
-        Change.Delete(cluster.Ids.Next(), overdue.Revision) with { Expiry = new(overdue.ExpiresAt), IsBulk = true };
-
     public static ReadResult ResultOf(Entry? entry, bool confirmed)
     {
         if (entry?.Value is not { } value) return new ReadResult.Absent();
@@ -206,10 +199,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>
     /// Whether a change must consult the retry log. A first attempt that names a revision cannot be applied twice, and
-    /// no client changes the cluster's own keys.
+    /// no client sends an expiry or changes the cluster's own keys.
     /// </summary>
     private static bool UsesLog(Key key, Change change) =>
-        !key.IsVital && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
+        !key.IsVital && !change.IsExpiry && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
 
     /// <summary>
     /// Looks for the result of an earlier attempt, for a change that cannot be applied now (rule R109).
@@ -234,7 +227,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline)
     {
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
-        var expiry = await cluster.WithPolicyAsync(key, Stamped(Expiry(cluster, overdue), now), deadline);
+        var delete = Change.Expire(cluster.Ids.Next(), new(overdue.ExpiresAt));
+        var expiry = await cluster.WithPolicyAsync(key, Stamped(delete, now), deadline);
         if (expiry is null) return cluster.Refusals.Unanswered;
         return (await proposer.ProposeAsync(key, expiry, deadline)).Result;
     }
