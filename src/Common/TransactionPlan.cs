@@ -56,7 +56,7 @@ public sealed record TransactionPlan(
     /// Predicts that the transaction will write nothing, given this node's local revision for each key index. If so,
     /// the keys are first read without locks. Cannot be combined with <see cref="MoreKeys"/>.
     /// </summary>
-    public Func<Func<int, long>, bool>? IsOutdated { get; init; }
+    public Func<Func<int, RevisionHint>, bool>? IsOutdated { get; init; }
 
     /// <summary>The maximum total size of the values of the transaction's keys, in bytes.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;

@@ -103,9 +103,9 @@ public static class Transactions
                 || changes.Exists(step => !MayFindNothing(step.Change!) && isUntouched(_indexes[step.Key]));
         }
 
-        private bool IsOutdated(Func<int, long> revisionOf) => request.If.Any(test =>
+        private bool IsOutdated(Func<int, RevisionHint> revisionOf) => request.If.Any(test =>
             test.Condition is { Kind: ConditionKind.Revision, Revision: > 0 and var compared }
-            && revisionOf(_indexes[test.Key]) > compared);
+            && revisionOf(_indexes[test.Key]).IsAbove(compared));
 
         private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
         {

@@ -158,7 +158,7 @@ internal sealed class Expirer
         foreach (var (key, row) in committed.Rows)
         {
             if (NoteLock(key, row?.Entry?.Lock is not null)) continue;
-            if (row?.Entry is { HasPast: true } entry && DueAt(key, entry) is > 0 and var due)
+            if (row?.Entry is { HasPast: true } entry && DueAt(key, new(entry)) is > 0 and var due)
                 _announced.Enqueue((key, due));
             else if (row?.Entry is { ExpiresAt: > 0 and var at, Value: not null })
                 _announced.Enqueue((key, at));
@@ -245,7 +245,7 @@ internal sealed class Expirer
 
     /// <summary>Rereads a queued key, and checks that it is still due and that this node's turn has come.</summary>
     /// <returns>The value or lock that this node must end now; null if it is gone, or was queued for later.</returns>
-    private Entry? DueEntry(Key key, long now)
+    private EntryHint? DueEntry(Key key, long now)
     {
         var entry = _replica.ReadLocal(key);
         if (entry?.Lock is null) _stuck.TryRemove(key, out _);
@@ -263,7 +263,7 @@ internal sealed class Expirer
     /// When the entry needs attention: the time from which its lock counts as abandoned, or without a lock
     /// <see cref="DueAt"/>. Zero means never.
     /// </summary>
-    private long NeedsActionAt(Key key, Entry? entry, long now) => entry switch
+    private long NeedsActionAt(Key key, EntryHint? entry, long now) => entry switch
     {
         null => 0,
         // A lock from the future gets a fixed time in the past. If it were due "now" at every check, a node that waits
@@ -277,31 +277,32 @@ internal sealed class Expirer
     /// When the entry's value expires or its history must be trimmed; 0 for never. A trim is due no earlier than the
     /// arrival of the current policies, so that the nodes still take turns.
     /// </summary>
-    private long DueAt(Key key, Entry entry)
+    private long DueAt(Key key, EntryHint entry)
     {
-        var expiresAt = entry.IsTombstone ? 0 : entry.ExpiresAt;
-        if (!entry.HasPast || HistoryRules.TrimAt(entry, _cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
+        var expiresAt = entry.ExpiresAt;
+        if (!entry.HasPast || entry.TrimAt(_cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
             return expiresAt;
         return Math.Min(Math.Max(trimAt, _policies.Since), expiresAt == 0 ? long.MaxValue : expiresAt);
     }
 
-    private Task HandleAsync(Key key, Entry due)
+    private Task HandleAsync(Key key, EntryHint due)
     {
         if (due.Lock is { } held) return EndLockAsync(key, held);
-        return due.HasPast && !_cluster.StoreTime.IsDue(due) ? TrimAsync(key, due) : ExpireAsync(key, due);
+        return due.HasPast && !due.IsOverdue(Now) ? TrimAsync(key, due) : ExpireAsync(key, due);
     }
 
     /// <summary>
     /// Deletes an expired value. The delete is conditional on the expiry, so it is harmless if the key has changed
     /// meanwhile, or this replica's entry was never chosen.
     /// </summary>
-    private async Task ExpireAsync(Key key, Entry overdue)
+    private async Task ExpireAsync(Key key, EntryHint overdue)
     {
         _turns.NoteLateness(key, Now - overdue.ExpiresAt);
         // A replica that is behind holds many values that were renewed or deleted since. A read finds that out without
         // the prepare and the write of a failed delete. The replicas that have the later entry take care of it.
         if (IsBehind()
-            && (await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline))?.Entry?.Revision > overdue.Revision)
+            && await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline) is { Entry: { } chosen }
+            && overdue.Revision.IsBelow(chosen.Revision))
             _walk.CountOutdated();
         else if (await _store.ExpireAsync(key, new(overdue.ExpiresAt)) is WriteResult.Committed)
             _walk.CountExpired();
@@ -313,7 +314,7 @@ internal sealed class Expirer
     /// <summary>
     /// Trims a key's history, and queues the key again, since the trim may have failed or followed newer policies.
     /// </summary>
-    private async Task TrimAsync(Key key, Entry held)
+    private async Task TrimAsync(Key key, EntryHint held)
     {
         await _store.TrimAsync(key, held);
         Requeue(key, Now + RetryAfter);

@@ -25,8 +25,7 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
             : throw new InvalidOperationException("The key of a configuration is not valid.");
 
     /// <summary>Whether this replica has accepted a successor, which may or may not be chosen.</summary>
-    public bool IsProposed(ClusterConfiguration current) =>
-        replica.TryReadRow(KeyOf(current), out var row) && row?.Entry is { IsTombstone: false };
+    public bool IsProposed(ClusterConfiguration current) => replica.TryReadLocal(KeyOf(current))?.Value is not null;
 
     /// <summary>
     /// The disconnected voters that block a disk replacement begun by an older release. Any of them might still run

@@ -168,7 +168,7 @@ public sealed class NodeStore : INodeStore
     private ReadResult ReadOwnReplica(Key key)
     {
         if (_cluster.Refusals.NotServing is { } outside) return new ReadResult.Unavailable(outside.Reason);
-        return _replica.TryRead(_ => KeyOperations.ResultOf(_replica.ReadLocal(key), confirmed: false)) ?? DiskFailed;
+        return _replica.TryRead(_ => _replica.ReadLocal(key)?.ToLocalAnswer() ?? new ReadResult.Absent()) ?? DiskFailed;
     }
 
     private async ValueTask<WriteResult> ClearAsync(

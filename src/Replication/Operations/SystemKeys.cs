@@ -36,7 +36,7 @@ public sealed class SystemKeys : ISystemStore
     /// <summary>
     /// Reads the value in this node's replica, without asking others: it may be old, or never be chosen.
     /// </summary>
-    public Value? Peek(string name) => _replica.TryReadRow(KeyOf(name), out var row) ? row?.Entry?.Value : null;
+    public Value? Peek(string name) => _replica.TryReadLocal(KeyOf(name))?.Value;
 
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>

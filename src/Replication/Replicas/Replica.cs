@@ -210,17 +210,23 @@ public sealed class Replica : IDisposable
     /// <summary>
     /// The entry that this replica holds in its clear epoch; it may never have been chosen.
     /// </summary>
-    public Entry? ReadLocal(Key key)
+    public EntryHint? ReadLocal(Key key)
     {
         while (true)
         {
             var entry = _store.Read(key)?.Entry;
             var epoch = ClearEpochs.Of(key, _store.State.Epoch);
-            if (entry is null || entry.Epoch <= epoch) return entry?.Epoch == epoch ? entry : null;
+            if (entry is null || entry.Epoch <= epoch) return entry?.Epoch == epoch ? new(entry) : null;
         }
     }
 
-    /// <summary>Reads the committed row of the key; null when it is absent.</summary>
+    /// <summary><see cref="ReadLocal"/>, but also null if the store has failed or is closed.</summary>
+    internal EntryHint? TryReadLocal(Key key) => TryRead(_ => ReadLocal(key));
+
+    /// <summary>
+    /// Reads the committed row of the key, with its ballots; null when it is absent. Only a majority's ballots can
+    /// prove its entry chosen: code that does not compare them uses <see cref="ReadLocal"/>.
+    /// </summary>
     /// <returns>False when the store has failed or is closed: then nothing is known.</returns>
     internal bool TryReadRow(Key key, out Register? row)
     {

@@ -205,8 +205,9 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     /// Whether a read has accounted for the entry that this replica holds. A local entry with a higher revision than
     /// the chosen one may still be chosen later, when watchers have already passed its change number.
     /// </summary>
-    private bool IsSettled(Key key, Entry? chosen, Entry? held) =>
-        held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch) || chosen?.Revision >= held.Revision;
+    private bool IsSettled(Key key, Entry? chosen, EntryHint? held) =>
+        held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch)
+        || (chosen is not null && !held.Revision.IsAbove(chosen.Revision));
 
     private Task PauseAsync(int milliseconds, CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromMilliseconds(milliseconds), cluster.Time, cancellation);

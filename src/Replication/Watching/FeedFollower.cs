@@ -79,7 +79,8 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
                 context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, cursor.StaleUpTo);
             var entry = await context.ReadAsync(change.Key, change.Change, cursor.StaleUpTo, cancellation);
             // The lock on a new key is no deletion, but it can hide one that only the others have erased (rule R119).
-            var isErased = entry is { IsBlank: true } && entry.FollowsErased(context.Replica.ReadLocal(change.Key));
+            var isErased = entry is { IsBlank: true }
+                && context.Replica.ReadLocal(change.Key)?.MayBeErasedBefore(entry) is true;
             if (entry is { IsBlank: true }) entry = null;
             _readAhead = entry?.Bytes > SmallEntry ? ReadAhead : Math.Min(_readAhead + 1, MaxReadAhead);
             if (entry is null && MayHaveMissed(change.Change - 1, isErased)) yield break;

@@ -46,7 +46,7 @@ public sealed class SystemKeysTests : IAsyncLifetime
             Assert.Null(await _cluster.GetAsync(at, "k"));
         }
         await Poll.UntilAsync(
-            "C has caught up", () => _cluster["C"].Replica.ReadLocal(KeyOf("k"))?.Revision == revision);
+            "C has caught up", () => _cluster["C"].Replica.Store.Read(KeyOf("k"))?.Entry?.Revision == revision);
         await _cluster.StopAsync("A");
         Assert.Equal(("2", revision), await GetAsync("C", "k"));
     }

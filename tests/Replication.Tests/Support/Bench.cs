@@ -45,7 +45,9 @@ internal sealed class Bench : ITermSource, INodeState
 
     public static Value Text(string text) => new(System.Text.Encoding.UTF8.GetBytes(text), "text/plain");
 
-    public static string? TextOf(Entry? entry) =>
+    public static string? TextOf(Entry? entry) => entry is null ? null : TextOf(new Replicas.EntryHint(entry));
+
+    public static string? TextOf(Replicas.EntryHint? entry) =>
         entry?.Value is { } value ? System.Text.Encoding.UTF8.GetString(value.Bytes.Span) : null;
 
     public Change Set(string text, Condition condition = default, long expiresAt = 0) =>

@@ -27,12 +27,12 @@ internal static class AgingMutants
             new(typeof(Expirer), "_busyUntil", "long _busyUntil;", "long _busyUntil; private long _lastSeen;"),
             new(typeof(Expirer), "DueEntry", "if (at == 0) return null;",
                 """
-                if (entry is { IsExpiry: true }) _lastSeen = now;
+                if (_replica.Store.Read(key)?.Entry is { IsExpiry: true }) _lastSeen = now;
                 if (at == 0) return null;
                 at = Math.Max(at, _lastSeen);
                 """)),
         Lasting("a replica that is behind proposes the expiry of its outdated values", "stays-dead",
-            new Edit(typeof(Expirer), "ExpireAsync", "IsBehind()", "overdue.Revision < 0")),
+            new Edit(typeof(Expirer), "ExpireAsync", "IsBehind()", "overdue.ExpiresAt < 0")),
         new("the walk for expiries waits until no key is being deleted", 10,
             new Edit(typeof(Expirer), "Step", "_walk.Step(", "if (_running.Count == 0) _walk.Step("))
         {

@@ -31,7 +31,7 @@ internal static class VoterChangeMutants
             "FixedQuorum.Of(cluster, Quorum.Of(NodeSet.Of(cluster.Self), quorum.ConfigurationEpoch))")),
         In("unfinished-decision", "a successor is adopted before it is chosen", new(
             typeof(Succession), "DecideAsync", "if (proposed.Entry?.Value is not { } value)",
-            "if ((proposed.Entry ?? replica.ReadLocal(KeyOf(current)))?.Value is not { } value)")),
+            "if ((proposed.Entry ?? replica.Store.Read(KeyOf(current))?.Entry)?.Value is not { } value)")),
         In("used-disk", "one key decides about all configurations", new(
             typeof(Succession), "DecideAsync", "KeyOf(current)", "KeyOf(current with { ConfigurationEpoch = 1 })")),
         In("new-voters-die", "the new voters are asked about the next configuration too", new(

@@ -252,7 +252,7 @@ internal static class WrongTimeScenarios
         foreach (var key in leases) s.Put(key, 1, ttl: 1000);
         s.C.Crash();
         var replica = s.A.Host!.Replica;
-        s.Until("the leases expire", () => leases.All(key => replica.ReadLocal(key) is { IsExpiry: true }));
+        s.Until("the leases expire", () => leases.All(key => replica.Store.Read(key)?.Entry is { IsExpiry: true }));
         s.Until("the lock is ended", () => replica.ReadLocal(s.Y)?.Lock is null);
     }
 

@@ -162,7 +162,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
                     if (candidate.IsHeldByAll || results[next++] is ReadResult.Found) Count++;
                     continue;
                 }
-                var result = candidate.Chosen is { } chosen ? KeyOperations.ResultOf(chosen, true) : results[next++];
+                var result = candidate.Chosen is { } chosen ? KeyOperations.ResultOf(chosen) : results[next++];
                 if (result is ReadResult.Found entry) Add(candidate.Key, entry);
                 else _absent++;
                 if (_found.Count == query.Limit) return candidate.Key.Text;

@@ -136,12 +136,10 @@ internal sealed class NextKeys(
     /// </summary>
     private bool TryOffer(string from, Key key)
     {
-        var revision = replica.TryReadRow(key, out var row) && row?.Entry is { IsTombstone: false } entry
-            ? entry.Revision
-            : 0;
+        var revision = replica.TryReadLocal(key) is { Value: not null } held ? held.Revision : default;
         lock (_gate)
         {
-            if (_offers.TryGetValue((from, key), out var offer) && revision <= offer.Revision) return false;
+            if (_offers.TryGetValue((from, key), out var offer) && !revision.IsAbove(offer.Revision)) return false;
             offer = _offers[(from, key)] = new(revision, cluster.Clock.Now + Lease);
             _ending.Enqueue(((from, key), offer.Until));
             return true;
@@ -149,6 +147,6 @@ internal sealed class NextKeys(
     }
 
     /// <summary>The reservation of a key for one worker.</summary>
-    /// <param name="Revision">The revision of the value that this node's replica held; 0: none.</param>
-    private readonly record struct Offer(long Revision, long Until);
+    /// <param name="Revision">The revision of the value that this node's replica held, if any.</param>
+    private readonly record struct Offer(RevisionHint Revision, long Until);
 }

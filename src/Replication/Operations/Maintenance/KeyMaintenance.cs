@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Maintenance;
 
@@ -18,12 +19,12 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
 
     /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
     /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>
-    internal async Task TrimAsync(Key key, Entry held)
+    internal async Task TrimAsync(Key key, EntryHint held)
     {
         var deadline = cluster.Clock.Deadline;
         if ((await cluster.GetPoliciesAsync(deadline))?.RuleOf(key) is not { } policy) return;
         var now = cluster.StoreTime.Median.Earliest;
-        if (HistoryRules.TrimAt(held, policy) <= now)
+        if (held.TrimAt(policy) <= now)
             await keys.TryStepAsync(key, new LockStep.Trim(Purges: false, now) { Policy = policy }, deadline);
     }
 

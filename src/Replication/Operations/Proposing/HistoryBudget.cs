@@ -39,11 +39,11 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     {
         if (call.Step is LockStep.Release || call.Change is { IsOutcomeLookup: true }) return null;
         if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps) return null;
-        if (!own.TryReadRow(key, out var row) || row?.Entry is not { Lock: null, Bytes: > SmallEntry }) return null;
+        if (own.TryReadLocal(key) is not { Lock: null, Bytes: > SmallEntry } held) return null;
         lock (_gate)
         {
             if (!_turns.TryGetValue(key, out var turn))
-                _waiting.Enqueue(_turns[key] = turn = new(key, row.Entry.Bytes));
+                _waiting.Enqueue(_turns[key] = turn = new(key, held.Bytes));
             turn.Calls++;
             BeginNext();
             return turn;

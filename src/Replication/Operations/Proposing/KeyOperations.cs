@@ -177,7 +177,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
-        if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry, confirmed: true);
+        if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry);
 
         // The key is absent only once its tombstone is chosen. Otherwise a slower clock could show it again (rule R25).
         return await ExpireAsync(key, entry, deadline) switch
@@ -188,13 +188,14 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    public static ReadResult ResultOf(Entry? entry, bool confirmed)
+    /// <summary>Turns a chosen entry into the result of a get.</summary>
+    public static ReadResult ResultOf(Entry? entry)
     {
         if (entry?.Value is not { } value) return new ReadResult.Absent();
         DateTimeOffset? expires = entry.ExpiresAt == 0
             ? null
             : DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt);
-        return new ReadResult.Found(value, entry.Revision, expires, confirmed);
+        return new ReadResult.Found(value, entry.Revision, expires);
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ internal sealed class Coordinator(
         new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
 
     private readonly InstantRead _instant = new(cluster, replica, ownerClient, operations);
-    private readonly TransactionSizeCheck _size = new(cluster, replica);
+    private readonly TransactionSizeCheck _size = new(cluster, replica, ownerClient);
     private TransactionQueue? _queue;
 
     public SlotPool Slots { get; } = new(cluster, ownerClient, proposers);
@@ -137,7 +137,7 @@ internal sealed class Coordinator(
     /// keys. A row that is not in memory is not contended.
     /// </summary>
     private bool IsOutdated(TransactionPlan plan) => plan.IsOutdated?.Invoke(index =>
-        !replica.Rows.IsCold(plan.Keys[index]) && replica.TryReadRow(plan.Keys[index], out var row)
-            ? row?.Entry?.Revision ?? 0
-            : 0) is true;
+        !replica.Rows.IsCold(plan.Keys[index]) && replica.TryReadLocal(plan.Keys[index]) is { } held
+            ? held.Revision
+            : default) is true;
 }

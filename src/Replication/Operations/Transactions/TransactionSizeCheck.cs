@@ -1,44 +1,87 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Measures the keys of a transaction in this node's replica before they are locked. Each lock carries its whole entry,
-/// so a thousand locks could load a gigabyte before the first one is answered.
+/// Measures the keys of a transaction before they are locked. Each lock carries its whole entry, so a thousand locks
+/// could load a gigabyte before the first one is answered.
 /// </summary>
-internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica replica)
+internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica replica, OwnerClient ownerClient)
 {
     /// <summary>Rows that are fetched in parallel to measure them: so few that large ones stay in the cache.</summary>
     private const int FetchedTogether = 8;
 
     /// <summary>Refuses a transaction whose keys hold more bytes than its plan allows.</summary>
-    /// <returns>Null if the keys are small enough in this node's replica, or too few to be worth reading.</returns>
+    /// <returns>Null if the keys seem small enough, or are too few to be worth reading.</returns>
     public async ValueTask<WriteResult?> RefusalAsync(TransactionPlan plan, Deadline deadline)
     {
         if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
-        var values = 0L;
-        var bytes = 0L;
+        var size = new Size(plan, cluster.StoreTime.Median.Earliest);
         foreach (var (index, key) in plan.Keys.Index())
         {
             if (replica.Rows.IsCold(key) && !await FetchAsync(plan.Keys.Skip(index).Take(FetchedTogether), deadline))
                 return RowFetching.TooSlow;
-            if (!replica.TryReadRow(key, out var row) || row?.Entry is not { } entry) continue;
-            if (entry.Epoch != ClearEpochs.Of(key, cluster.Terms.Epoch)) continue;
-            // An overdue value expires before it is locked, and stays only in a history.
-            var isDue = cluster.StoreTime.IsDue(entry);
-            if (!isDue) values += entry.Value?.Bytes.Length ?? 0;
-            if (!isDue || entry.History is not null) bytes += entry.Bytes;
-            if (values > plan.MaxReadBytes) return TransactionRules.TooMuchRead(plan);
-            if (bytes > plan.MaxLockedBytes) return TransactionRules.TooMuchLocked(plan);
+            if (replica.TryReadLocal(key) is { } held) size.Add(held);
+
+            // The refusal is final, and this replica may be outdated. So a majority must confirm it (rule R162).
+            if (size.Refusal is not null) return await ConfirmAsync(plan, deadline);
         }
         return null;
+    }
+
+    /// <summary>Measures the chosen entries, and stops as soon as they are too large.</summary>
+    private async Task<WriteResult?> ConfirmAsync(TransactionPlan plan, Deadline deadline)
+    {
+        var size = new Size(plan, cluster.StoreTime.Median.Earliest);
+        foreach (var keys in plan.Keys.Chunk(FetchedTogether))
+            foreach (var read in await Task.WhenAll(keys.Select(key => ReadAsync(key, deadline))))
+            {
+                if (read is null) return cluster.Refusals.Unanswered;
+                if (read.Entry is { } chosen) size.Add(new(chosen));
+                if (size.Refusal is { } refusal) return refusal;
+            }
+        return null;
+    }
+
+    /// <summary>Reads the chosen entry, with the committed write that its lock may stand for.</summary>
+    private async Task<ProvenEntry?> ReadAsync(Key key, Deadline deadline)
+    {
+        var read = await ChosenAsync();
+        if (read?.Entry is not { Lock: not null } locked) return read;
+        return await LockResolver.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
+
+        async Task<ProvenEntry?> ChosenAsync() => await QuorumRead.RunAsync(cluster, key, deadline)
+            ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
     }
 
     private async Task<bool> FetchAsync(IEnumerable<Key> keys, Deadline deadline)
     {
         var fetched = await Task.WhenAll(keys.Select(key => replica.Rows.FetchAsync(key, cluster.Clock, deadline)));
         return !fetched.Contains(false);
+    }
+
+    /// <summary>The total size of the entries that were measured so far.</summary>
+    /// <param name="now">The time by which values have expired, in Unix milliseconds.</param>
+    private sealed class Size(TransactionPlan plan, long now)
+    {
+        private long _valueBytes;
+        private long _entryBytes;
+
+        public WriteResult? Refusal =>
+            _valueBytes > plan.MaxReadBytes ? TransactionRules.TooMuchRead(plan)
+            : _entryBytes > plan.MaxLockedBytes ? TransactionRules.TooMuchLocked(plan)
+            : null;
+
+        public void Add(EntryHint entry)
+        {
+            // An overdue value expires before it is locked, and stays only in a history.
+            var isDue = entry.IsOverdue(now);
+            if (!isDue) _valueBytes += entry.Value?.Bytes.Length ?? 0;
+            if (!isDue || entry.KeepsHistory) _entryBytes += entry.Bytes;
+        }
     }
 }
