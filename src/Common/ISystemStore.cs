@@ -9,6 +9,12 @@ public interface ISystemStore
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Reads a system key, and makes sure that no earlier write with an unknown outcome takes effect afterward.
+    /// </summary>
+    /// <inheritdoc cref="GetAsync" path="/returns"/>
+    Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken);
+
     /// <summary>Writes a system key if it still has the given revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
     Task<WriteResult> CompareAndSetAsync(

@@ -9,7 +9,7 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
 /// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
-/// R78 and R147.
+/// R78, R147 and R165.
 /// </summary>
 public static class Acceptor
 {
@@ -135,6 +135,10 @@ public static class Acceptor
     private static Step OnErase(ReplicaState state, Register? row, Request.Erase m)
     {
         if (row is not { } held) return new(state, row, Reply.Acceptance.Instance);
+
+        // This promise may be the only sign of a stranded change. In the floor, no voter would notice it (rule R165).
+        if (held.Promised > held.Accepted && ControlKeys.Contain(m.Key))
+            return new(state, row, new Reply.Rejected(held.Promised));
         var isLive = held.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch;
         return isLive ? new(state, row, new Reply.Rejected(held.Promised)) : Erase(state, held, m.Accepted);
     }

@@ -20,6 +20,7 @@ public sealed class Proposer(
     private readonly LinkedList<Proposal> _queue = new();
     private readonly Queue<Effect> _effects = new();
     private readonly AdoptedEntry _adopted = new();
+    private readonly bool _isControlKey = ControlKeys.Contain(key);
     private Phase _phase;
 
     /// <summary>
@@ -343,7 +344,10 @@ public sealed class Proposer(
         // Only a chosen entry or an unused claim says what the next accept must build on (rules R9 and R57). Under a
         // contested term, a replica would refuse every accept and fall behind (rule R11).
         var knowsEntry = _chosen is not null || _isPrepared;
-        if (isVoid || _isContested || !knowsEntry) Prepare(epoch, now);
+
+        // A term of a control key sends one accept. If only this node stores it, the promises of its prepare show the
+        // others that a change may be stranded (rule R163).
+        if (_isControlKey || isVoid || _isContested || !knowsEntry) Prepare(epoch, now);
         else if (_chosen is null) WriteAfterPrepare(now);
         else Propose(_chosen, now);
     }
@@ -451,10 +455,12 @@ public sealed class Proposer(
     /// <summary>
     /// Returns the first batch of a term, or an empty one if it would drop recent operation ids. A replica remembers
     /// dropped ids only within a term, where it knows that they were chosen (rule R70). The empty batch gets the
-    /// adopted entry chosen in this term first.
+    /// adopted entry chosen in this term first. A control key has no second accept in a term (rule R163).
     /// </summary>
-    private static Batch KeepingIds(Entry adopted, Batch batch) =>
-        batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry) ? Batch.Apply(adopted, []) : batch;
+    private Batch KeepingIds(Entry adopted, Batch batch) =>
+        !_isControlKey && batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry)
+            ? Batch.Apply(adopted, [])
+            : batch;
 
     /// <summary>
     /// Backs off after a timeout, a reject or a refused epoch. An unresolved accept ends the term (rule R9); the

@@ -31,6 +31,9 @@ public sealed class FirstTokenLogTests
         public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
             throw new InvalidOperationException("It is not read.");
 
+        public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
+            GetAsync(name, cancellationToken);
+
         public async Task<WriteResult> CompareAndSetAsync(
             string name, Value value, long? revision, CancellationToken cancellationToken)
         {

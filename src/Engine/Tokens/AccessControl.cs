@@ -90,12 +90,19 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
             var read = await ReadAsync(caller, cancellation);
             if (read.Refusal is { } noTable) return noTable;
             var changed = change(read.Value.Table);
-            if (changed.Refusal is { } refusal) return refusal;
+            if (changed.Refusal is { } refusal)
+            {
+                // An absent node may have stored the token that this table lacks, or the reverse (rule R167).
+                var settled = await store!.SettleAsync(TokenTable.Name, cancellation);
+                if (settled is ReadResult.Unavailable(var reason)) return new Refusal.Unavailable(reason);
+                if (change(TokenTable.Of(settled)).Refusal is not null) return refusal;
+                continue;
+            }
             if (changed.Value.ToValue() is not { } value) return new Refusal.TooManyTokens(TokenTable.MaxTokens);
             var result = await store!.CompareAndSetAsync(
                 TokenTable.Name, value, read.Value.Revision, CancellationToken.None);
             _cache!.Forget();
-            if (result is not WriteResult.ConditionFailed || attempt == Attempts) return result;
+            if (result is not WriteResult.ConditionFailed || attempt >= Attempts) return result;
         }
     }
 }

@@ -131,6 +131,7 @@ internal sealed class BackgroundWork
     private Task RunDiskLoopsAsync() => Task.WhenAll(
         _rows.RunAsync(_stop), _expirer.RunAsync(_stop), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask,
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
+        new ControlKeySettler(_cluster, _voters, _replica).RunAsync(_stop),
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     /// <summary>

@@ -266,6 +266,8 @@ internal sealed class Expirer
     private long NeedsActionAt(Key key, EntryHint? entry, long now) => entry switch
     {
         null => 0,
+        // The expiry of this key is meant for older releases. Here it could remove a target that is not installed yet.
+        _ when key == ControlKeys.ClearTarget => 0,
         // A lock from the future gets a fixed time in the past. If it were due "now" at every check, a node that waits
         // for its turn would never act.
         { Lock: { } held } when FutureTimes.IsAhead(held.ArrivedAt, now) => 1,

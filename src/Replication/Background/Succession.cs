@@ -15,14 +15,8 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLinks links, Replica replica)
 {
-    /// <summary>
-    /// The system key that decides a configuration's successor. Each epoch has its own, so that an old decision is not
-    /// mistaken for a new one.
-    /// </summary>
-    public static Key KeyOf(ClusterConfiguration current) =>
-        Key.TryCreateAny($"{Key.SystemPrefix}membership/.next/{current.ConfigurationEpoch}", out var key, out _)
-            ? key
-            : throw new InvalidOperationException("The key of a configuration is not valid.");
+    /// <inheritdoc cref="ControlKeys.SuccessorOf"/>
+    public static Key KeyOf(ClusterConfiguration current) => ControlKeys.SuccessorOf(current);
 
     /// <summary>Whether this replica has accepted a successor, which may or may not be chosen.</summary>
     public bool IsProposed(ClusterConfiguration current) => replica.TryReadLocal(KeyOf(current))?.Value is not null;
@@ -37,19 +31,21 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
 
     /// <summary>Proposes a successor, and adopts the one that is chosen.</summary>
     /// <param name="next">The configuration to propose; null to only complete another node's proposal.</param>
-    /// <returns>The successor; null if none is known to be chosen.</returns>
-    public async Task<ClusterConfiguration?> DecideAsync(ClusterConfiguration current, ClusterConfiguration? next)
+    /// <param name="isAlone">See <see cref="Reconfiguration.IsSoleSurvivor"/>.</param>
+    /// <returns>
+    /// The successor; the current configuration if it has none, and no earlier proposal can still become one; null if
+    /// no majority answered.
+    /// </returns>
+    public async Task<ClusterConfiguration?> DecideAsync(
+        ClusterConfiguration current, ClusterConfiguration? next, bool isAlone = false)
     {
-        // A joint successor names the voters that decide: all of the current ones, or one of two (see Reconfiguration).
-        var quorum = next is { IsJoint: true } && next.Voters.Length < current.Voters.Length
-            ? Quorum.Of(next.Current, current.ConfigurationEpoch)
-            : current.ToQuorum();
+        var quorum = isAlone ? Quorum.Of(NodeSet.Of(cluster.Self), current.ConfigurationEpoch) : current.ToQuorum();
         using var proposer = new KeyProposer(KeyOf(current), FixedQuorum.OfOld(cluster, quorum));
 
         // Only the first proposal may set the key, or one epoch could get two different successors (rule R72).
         var change = next is null ? null : Change.Set(cluster.Ids.Next(), Encode(next), Condition.Absent);
         var proposed = await proposer.ProposeAsync(change, cluster.Clock.RoundEnd);
-        if (proposed.Entry?.Value is not { } value) return null;
+        if (proposed.Entry?.Value is not { } value) return proposed.Entry is null ? null : current;
         var chosen = Decode(value);
         await voters.FollowAsync(chosen);
         return chosen;

@@ -13,6 +13,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
+    private const string ChangedMeanwhile = "The voters were changed meanwhile: try again.";
+
     /// <summary>Begins or cancels a change of the voters, through a voter if this node has no vote.</summary>
     /// <param name="change">The change to begin; null to cancel the one in progress.</param>
     /// <param name="patience">How long to keep retrying after a temporary refusal.</param>
@@ -43,18 +45,33 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     private async Task<VoterChangeResult> BeginAsync(ClusterConfiguration mine, VoterChange change)
     {
         var (result, next) = Reconfiguration.Plan(mine, change, await SurveyAsync(mine, change));
+        if (result.IsDone) return await ConfirmUnchangedAsync(mine);
         if (next is null) return result;
-        var problem = await InviteAsync(mine, next) ?? await DecideAsync(mine, next);
-        if (problem is null && !next.IsJoint) problem = "The replacement of the disk before was canceled: try again.";
+        var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, cluster.Self);
+        var problem = await InviteAsync(mine, next) ?? await DecideAsync(mine, next, isAlone);
+        if (problem is null && !next.IsJoint) problem = "The unfinished change before it was canceled: try again.";
         return result with { Refusal = problem, MayPass = problem is not null };
     }
 
     private async Task<VoterChangeResult> CancelAsync(ClusterConfiguration mine)
     {
-        var problem = mine.IsJoint ? await DecideAsync(mine, mine.Cancel()) : null;
+        if (!mine.IsJoint) return await ConfirmUnchangedAsync(mine);
+        var problem = await DecideAsync(mine, mine.Cancel(), isAlone: false);
         if (problem is not null && mine.Finish().Equals(voters.Known))
             return new(mine.Target, Refusal: $"The change has just ended: the voters are {mine.Target}.");
         return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null);
+    }
+
+    /// <summary>
+    /// Answers a request for the voters that the cluster already has. An absent node may have stored another change, so
+    /// there is nothing to do only once a majority has ruled that out (rule R167).
+    /// </summary>
+    private async Task<VoterChangeResult> ConfirmUnchangedAsync(ClusterConfiguration mine)
+    {
+        var chosen = await succession.DecideAsync(mine, null);
+        if (mine.Equals(chosen)) return new(mine.Current, IsDone: true);
+        var problem = chosen is null ? $"No majority of {mine.Current} answered in time: try again." : ChangedMeanwhile;
+        return new(mine.Current, IsDone: false, problem, MayPass: true);
     }
 
     /// <summary>
@@ -109,14 +126,14 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     }
 
     /// <returns>Null if the proposed configuration was chosen; otherwise a message for the operator.</returns>
-    private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next)
+    private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next, bool isAlone)
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)
             return $"An older program has begun this change, so {outdated} must be up and upgraded first.";
-        var chosen = await succession.DecideAsync(mine, next) ?? voters.Known;
+        var chosen = await succession.DecideAsync(mine, next, isAlone) ?? voters.Known;
         if (next.Equals(chosen)) return null;
         return mine.Equals(chosen)
             ? $"No majority of {mine.Current} answered in time. That may still take effect: try again."
-            : "The voters were changed meanwhile: try again.";
+            : ChangedMeanwhile;
     }
 }

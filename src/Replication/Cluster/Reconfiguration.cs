@@ -37,14 +37,16 @@ internal static class Reconfiguration
     }
 
     /// <summary>
-    /// The configuration from which a change starts: the current one, or only this node if it replaces the disk of the
-    /// other of two voters. That is safe without a majority, because each of two voters holds every chosen entry and
-    /// has promised every term.
+    /// Whether the request replaces the lost disk of the other of two voters, so that this node decides alone. That is
+    /// safe without a majority, because each of two voters holds every chosen entry and has promised every term.
     /// </summary>
+    public static bool IsSoleSurvivor(ClusterConfiguration mine, VoterChange change, NodeId self) =>
+        mine.Voters.Length == 2 && mine.ToQuorum().Old.Counted.Contains(self)
+        && change.Replace == mine.Current - NodeSet.Of(self) && change.AppliedTo(mine.Current) == mine.Current;
+
+    /// <summary>The configuration from which a change starts: the current one, or only its sole survivor.</summary>
     private static ClusterConfiguration Survivor(ClusterConfiguration mine, VoterChange change, NodeId self) =>
-        mine.Voters.Length == 2 && change.AppliedTo(mine.Current) == mine.Current && !change.Replace.IsEmpty
-            ? mine with { Voters = [mine.Find(self)!] }
-            : mine;
+        IsSoleSurvivor(mine, change, self) ? mine with { Voters = [mine.Find(self)!] } : mine;
 
     /// <summary>
     /// Answers a request that arrives during a change. Asking for the same change again is harmless. If the new disk of
@@ -61,7 +63,10 @@ internal static class Reconfiguration
             node => survey.Met.TryGetValue(node, out var met) && !mine.HasMember(node, met.DiskId));
         if (isSame && lost.IsEmpty) return (new(mine.Target), null);
         var repeatsReplacement = isSame && mine.Current == mine.Target && change.Replace == mine.NewDisks;
-        if (repeatsReplacement)
+
+        // If one of two old voters has lost its disk, their change can never end. It must not block the replacement.
+        var isStuck = !lost.IsEmpty && IsSoleSurvivor(mine, change, survey.Self);
+        if (repeatsReplacement || isStuck)
             return lost.ToArray().Select(node => ProblemOfDisk(mine, node, survey)).Max() is var (problem, _)
                 ? (begun with { Refusal = problem }, null)
                 : (begun, mine.Cancel());

@@ -20,7 +20,7 @@ internal sealed class NodeOperations
     {
         Keys = keys;
         Maintenance = maintenance;
-        Clearing = new(cluster);
+        Clearing = new(cluster, proposers);
         Owners = owners;
         OwnerClient = new(cluster, owners, keys, links, new(replica), replica.Rows);
         OwnerServer = new(cluster, keys);

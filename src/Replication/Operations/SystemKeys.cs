@@ -33,6 +33,9 @@ public sealed class SystemKeys : ISystemStore
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
         _keys.GetAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
+    public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
+        _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+
     /// <summary>
     /// Reads the value in this node's replica, without asking others: it may be old, or never be chosen.
     /// </summary>
@@ -41,7 +44,7 @@ public sealed class SystemKeys : ISystemStore
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
     /// <returns>
-    /// Only Committed means that it was written. After Unknown it may have been: read the key again.
+    /// Only Committed means that it was written. After Unknown it may have been, or may still be.
     /// </returns>
     public Task<WriteResult> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken)

@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Replication.Background;
 
@@ -124,7 +124,7 @@ public sealed class EraserTests : IDisposable
         var key = Kept("k");
         await _three.SetAsync(key);
         await _three.SettleAsync(key);
-        await new Clearing(_three.Cluster).RunAsync(0, null, _three.Cluster.Clock.Deadline);
+        Assert.True(await Majority.InstallAsync(_three.Cluster, 2));
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
         _three.Cut(2);

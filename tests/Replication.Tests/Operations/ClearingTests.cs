@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 
@@ -104,16 +105,18 @@ public sealed class ClearingTests
         Assert.All(_bench.Links, link => Assert.Equal(floor, link.Store.State.Floor));
     }
 
+    private Clearing NewClearing() => new(_bench.Cluster, new KeyProposer(ControlKeys.ClearTarget, _bench.Cluster));
+
     private static bool Is<T>(PeerRequest request) => request is PeerRequest.Protocol { Request: T };
 
     private Task<WriteResult> RunAsync(long floor = 0) =>
-        new Clearing(_bench.Cluster).RunAsync(floor, null, _bench.Cluster.Clock.Deadline).Soon();
+        NewClearing().RunAsync(floor, null, _bench.Cluster.Clock.Deadline).Soon();
 
     /// <summary>Lets time pass until it has ended, which it does by its deadline.</summary>
     private async Task<WriteResult> EndAsync()
     {
         var deadline = _bench.Cluster.Clock.Deadline;
-        var clearing = new Clearing(_bench.Cluster).RunAsync(0, null, deadline);
+        var clearing = NewClearing().RunAsync(0, null, deadline);
         using var breath = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
         while (!clearing.IsCompleted)
         {

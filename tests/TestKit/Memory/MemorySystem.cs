@@ -29,6 +29,9 @@ public sealed class MemorySystem : ISystemStore
         lock (_gate) return Task.FromResult(_values.GetValueOrDefault(name) ?? (ReadResult)new ReadResult.Absent());
     }
 
+    public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
+        GetAsync(name, cancellationToken);
+
     public Task<WriteResult> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken)
     {

@@ -45,7 +45,14 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
             if (await cluster.WaitForClocksAsync(deadline) is not { } now) break;
             if (edit(table) is not { } edited) return doubt ?? TooMany;
             var bytes = WithoutFutureTimes(edited, now).ToBytes();
-            if (bytes.AsSpan().SequenceEqual(table.ToBytes())) return new WriteResult.Committed(table.Version, false);
+            if (bytes.AsSpan().SequenceEqual(table.ToBytes()))
+            {
+                // An absent node may have stored another edit, which only a proposal rules out (rule R167).
+                var settled = await operations.ReadByProposingAsync(PolicyTable.Key, deadline);
+                if (settled is ReadResult.Unavailable) break;
+                if (((settled as ReadResult.Found)?.Revision ?? 0) != table.Version) continue;
+                return new WriteResult.Committed(table.Version, false);
+            }
             if (table.Version != trimmed && abandoned.IsCancellationRequested) break;
 
             // A policy that keeps more would bring back revisions that readers have already seen disappear (rule R145).

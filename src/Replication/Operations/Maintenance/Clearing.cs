@@ -1,26 +1,30 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
-/// Deletes all ordinary keys, by reading the highest clear epoch from a majority and installing the next one. A
-/// repeated attempt installs the same epoch, or it would delete what was written after the clear. Separate requests get
-/// that guarantee if each names the epoch to clear.
+/// Deletes all ordinary keys, by reading the highest clear epoch from a majority, having the next one chosen as the
+/// target, and installing it. A repeated attempt installs the same epoch, or it would delete what was written after the
+/// clear. Separate requests get that guarantee if each names the epoch to clear.
 /// </summary>
 /// <remarks>
 /// With a revision floor, the first round raises the floors of the replicas and gets their epochs from the same
 /// answers (rule R42). A promise under a later epoch then reports at least that floor from some replica of any
 /// majority, because the replica had raised it before it entered the epoch.
 /// </remarks>
-internal sealed class Clearing(ClusterContext cluster)
+internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
 {
     private const int RetryPause = 20;
 
     private static readonly WriteResult NoMajority =
         new WriteResult.NotApplied("No majority of the replicas answered in time.");
+
+    private static readonly WriteResult Unfinished =
+        new WriteResult.Unknown("The clear was sent and no majority answered in time.");
 
     /// <summary>
     /// Reads the current clear epoch from a majority, and returns it as the revision of a committed result.
@@ -49,11 +53,30 @@ internal sealed class Clearing(ClusterContext cluster)
 
         // Every try installs this same epoch. A higher one would also delete what was written after the clear (R24).
         var next = (epoch ?? highest.Epoch) + 1;
+
+        // An epoch spreads from any replica that has it. If only this node installed it, the store would be cleared
+        // whenever this node returns. A chosen target is installed by the others in the meantime (rule R166).
+        if (await ChooseAsync(next, deadline) is { } failure) return failure;
         var installed = await RetryAsync(
             () => AskAsync(new Request.InstallEpoch(next), RoundEnd(deadline)), deadline);
-        return installed is null
-            ? new WriteResult.Unknown("The clear was sent and no majority answered in time.")
-            : new WriteResult.Committed(next, false);
+        return installed is null ? Unfinished : new WriteResult.Committed(next, false);
+    }
+
+    /// <summary>Raises the target of the clears to an epoch.</summary>
+    /// <returns>Null once that target or a higher one is chosen; otherwise the result of the clear.</returns>
+    private async Task<WriteResult?> ChooseAsync(long epoch, Deadline deadline)
+    {
+        var wasSent = false;
+        while (true)
+        {
+            var raise = ClearTarget.Raise(cluster.Ids.Next(), epoch, cluster.StoreTime.Median.Earliest);
+            var (result, chosen) = await proposer.ProposeAsync(ControlKeys.ClearTarget, raise, deadline);
+            if (ClearTarget.Of(chosen) >= epoch) return null;
+
+            // Raising the target twice does no harm, so an attempt whose id the key has lost is simply repeated.
+            wasSent |= result is WriteResult.Unknown;
+            if (result is not WriteResult.Unknown { IsForgotten: true }) return wasSent ? Unfinished : result;
+        }
     }
 
     private async Task<T?> RetryAsync<T>(Func<Task<T?>> attempt, Deadline deadline) where T : class

@@ -1,0 +1,31 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// The system keys that hold an administrator's decisions. A change of these takes effect promptly or never, even if
+/// only an absent node has stored it (rules R163 to R166).
+/// </summary>
+public static class ControlKeys
+{
+    private const string SuccessorPrefix = "_/membership/.next/";
+
+    /// <summary>The clear epoch that the last clear has asked for.</summary>
+    public static readonly Key ClearTarget = Of("_/membership/.clear");
+
+    public static readonly Key Tokens = Of("_/tokens");
+
+    public static readonly Key HistoryPolicies = Of("_/membership/.history");
+
+    /// <summary>
+    /// The key that decides a configuration's successor. Each epoch has its own, so that an old decision is not
+    /// mistaken for a new one.
+    /// </summary>
+    public static Key SuccessorOf(ClusterConfiguration current) => Of($"{SuccessorPrefix}{current.ConfigurationEpoch}");
+
+    public static bool Contain(Key key) => key.IsVital
+        && (key == ClearTarget || key == Tokens || key == HistoryPolicies
+            || key.Text.StartsWith(SuccessorPrefix, StringComparison.Ordinal));
+
+    private static Key Of(string text) => Key.TryCreateAny(text, out var key, out _)
+        ? key
+        : throw new InvalidOperationException($"'{text}' is not a key.");
+}

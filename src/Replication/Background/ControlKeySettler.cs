@@ -1,0 +1,137 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Decides the interrupted changes of <see cref="ControlKeys"/>, so that none takes effect when its node returns much
+/// later (rule R164), and installs a clear whose target is chosen (rule R166). It sends nothing while this replica's
+/// rows stay the same.
+/// </summary>
+internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, Replica replica)
+{
+    /// <summary>The longest pause between two looks at the rows, in milliseconds.</summary>
+    private const int LongestPause = 1000;
+
+    /// <summary>The configuration for which <see cref="_keys"/> was built.</summary>
+    private ClusterConfiguration? _configuration;
+    private WatchedKey[] _keys = [];
+
+    /// <summary>The highest target of a clear that this node knows to be chosen.</summary>
+    private long _clearTarget;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            var pause = cluster.Timing.Ping; // clients write as soon as there is a majority, so notice that early
+            if (voters.Voting is { } mine && cluster.Replicas.ReachesMajority)
+            {
+                if (!mine.Equals(_configuration)) Watch(mine);
+                await Task.WhenAll(_keys.Select(LookAsync)).WaitAsync(cancellation).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                pause = cluster.Timing.Round;
+            }
+            await cluster.Clock.PauseAsync(Math.Min(pause, LongestPause), cancellation);
+        }
+    }
+
+    /// <summary>Begins to watch the control keys, after a start or a change of the voters.</summary>
+    private void Watch(ClusterConfiguration mine)
+    {
+        _configuration = mine;
+        _keys =
+        [
+            Shared(ControlKeys.ClearTarget), Shared(ControlKeys.Tokens), Shared(ControlKeys.HistoryPolicies),
+            new(ControlKeys.SuccessorOf(mine), FixedQuorum.OfOld(cluster, mine.ToQuorum())),
+        ];
+
+        // The rows may show no sign of a stranded change: the disks that made its promises may have been removed, and
+        // releases up to 0.8 changed an existing key without a prepare.
+        WatchedKey Shared(Key key) => new(key, cluster)
+        {
+            MayLackEvidence = mine is { IsJoint: false, ConfigurationEpoch: > 1 }
+                || replica.TryReadLocal(key) is not null,
+        };
+    }
+
+    private async Task LookAsync(WatchedKey watched)
+    {
+        var chosen = await SettleAsync(watched);
+        if (watched.Key != ControlKeys.ClearTarget) return;
+        _clearTarget = Math.Max(_clearTarget, ClearTarget.Of(chosen));
+        if (_clearTarget > cluster.Terms.Epoch) await Majority.InstallAsync(cluster, _clearTarget);
+    }
+
+    /// <summary>Makes sure that an entry is chosen at or above every ballot that this replica has promised.</summary>
+    /// <returns>That entry; null if the row has nothing new, or must be looked at again.</returns>
+    private async Task<Entry?> SettleAsync(WatchedKey watched)
+    {
+        if (!replica.TryReadRow(watched.Key, out var row)) return null;
+        var promised = row?.Promised ?? Ballot.None;
+        if (!watched.MayLackEvidence)
+        {
+            if (row is null || promised <= watched.SettledUpTo) return null;
+            if (promised == row.Accepted && await IsChosenAsync(watched, promised))
+            {
+                watched.MarkSettled(promised);
+                return row.Entry;
+            }
+
+            // The change is most likely still in flight. Its proposer has until the next look to finish it.
+            if (!watched.WasOpen)
+            {
+                watched.WasOpen = true;
+                return null;
+            }
+        }
+
+        // A higher term either adopts the stranded entry now, or supersedes it for good.
+        cluster.Terms.Observe(promised);
+        using var proposer = new KeyProposer(watched.Key, watched.Deciders);
+        var chosen = (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Entry;
+        if (chosen is not null) watched.MarkSettled(promised);
+        return chosen;
+    }
+
+    /// <summary>Whether a majority holds the key's entry under this ballot.</summary>
+    private async Task<bool> IsChosenAsync(WatchedKey watched, Ballot accepted)
+    {
+        var read = watched.Deciders.Replicas.Ask(new Request.Read(watched.Key, ClearEpochs.OfSystemKeys, accepted));
+        return await Majority.AskAsync(watched.Deciders, read, IfHeld, cluster.Clock.RoundEnd) is not null;
+
+        PeerReply? IfHeld(PeerReply reply) =>
+            reply is PeerReply.Protocol { Reply: Reply.ReadAnswer held } && held.Accepted == accepted ? reply : null;
+    }
+
+    /// <summary>What this process knows about one control key.</summary>
+    private sealed class WatchedKey(Key key, ClusterContext deciders)
+    {
+        public Key Key => key;
+
+        /// <summary>The context whose quorum chooses the key's entries.</summary>
+        public ClusterContext Deciders => deciders;
+
+        /// <summary>Whether the key must be proposed once, whatever its row shows.</summary>
+        public bool MayLackEvidence { get; set; }
+
+        /// <summary>Whether the last look found a promise or an entry that was not known to be decided.</summary>
+        public bool WasOpen { get; set; }
+
+        /// <summary>A ballot at or above which an entry is known to be chosen.</summary>
+        public Ballot SettledUpTo { get; private set; }
+
+        public void MarkSettled(Ballot promised)
+        {
+            SettledUpTo = promised;
+            MayLackEvidence = false;
+            WasOpen = false;
+        }
+    }
+}
