@@ -61,6 +61,23 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TryAsync<KeyRead, ReadResult>(
             (store, stop) => store.GetAsync(key, stop), Classify, maxWait, cancellation);
 
+    public Task<Attempt<ReadResult>> ReadSettledAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
+    {
+        return TryAsync<KeyRead, ReadResult>(CallAsync, Classify, maxWait, cancellation);
+
+        async Task<KeyRead> CallAsync(IStoreGrain store, CancellationToken stop)
+        {
+            try
+            {
+                return await store.GetSettledAsync(key, stop).ConfigureAwait(false);
+            }
+            catch (TypeLoadException)
+            {
+                return KeyRead.From(new ReadResult.Unavailable("A settled read needs a node of version 0.9 or later."));
+            }
+        }
+    }
+
     /// <returns>The result of the attempt. Its reply is null if the node is too old for histories.</returns>
     public Task<Attempt<HistoryRead?>> GetHistoryAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
     {

@@ -38,7 +38,8 @@ internal sealed class GrainKeyValueClient : IChangeClient
     {
         if (options is { Consistency: Consistency.Local })
             IgnoredOptions.Warn(this, "A get over Orleans", nameof(options.Consistency), "Read locally over HTTP.");
-        return await _calls.ReadAsync(Key.Existing(key).Text, options.Checked().Deadline, cancellationToken)
+        var given = options.Checked();
+        return await _calls.ReadAsync(Key.Existing(key).Text, given.Consistency, given.Deadline, cancellationToken)
             .ConfigureAwait(false);
     }
 

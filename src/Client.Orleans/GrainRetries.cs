@@ -90,7 +90,9 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
         return (call.MethodName, arguments) switch
         {
             (nameof(IStoreGrain.GetAsync), [string key]) =>
-                AnswerAsync(call, Store.ReadAsync(key, null, cancellation), KeyRead.From),
+                AnswerAsync(call, Store.ReadAsync(key, Consistency.Linearizable, null, cancellation), KeyRead.From),
+            (nameof(IStoreGrain.GetSettledAsync), [string key]) =>
+                AnswerAsync(call, Store.ReadAsync(key, Consistency.Settled, null, cancellation), KeyRead.From),
             (nameof(IStoreGrain.GetHistoryAsync), [string key]) =>
                 AnswerAsync(call, Store.GetHistoryAsync(key, cancellation), read => read),
             (nameof(IStoreGrain.ChangeAsync), [string key, KeyChange change]) =>

@@ -25,10 +25,13 @@ internal sealed class StoreCalls
 
     public GrainAttempts Attempts { get; }
 
-    public async Task<ReadResult> ReadAsync(string key, TimeSpan? deadline, CancellationToken cancellation)
+    public async Task<ReadResult> ReadAsync(
+        string key, Consistency consistency, TimeSpan? deadline, CancellationToken cancellation)
     {
+        var settles = consistency == Consistency.Settled;
         var ended = await RunAsync<ReadResult>(
-            new("get", Repetition.Read, deadline), (p, c) => Attempts.ReadAsync(key, p, c), cancellation)
+            new("get", Repetition.Read, deadline),
+            (p, c) => settles ? Attempts.ReadSettledAsync(key, p, c) : Attempts.ReadAsync(key, p, c), cancellation)
             .ConfigureAwait(false);
         return ended is RetryResult<ReadResult>.Answered(var result, _)
             ? result

@@ -25,7 +25,7 @@ public static class RangeCalls
 
     /// <summary>
     /// Counts the keys of a range without reading their values. A key that is created or deleted meanwhile, or has just
-    /// expired, may or may not be counted.
+    /// expired, may or may not be counted. The same holds for a key whose put had an unknown outcome.
     /// </summary>
     public static async Task<long> CountAsync(
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)

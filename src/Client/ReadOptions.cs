@@ -5,7 +5,8 @@ public sealed record ReadOptions
 {
     /// <summary>
     /// The consistency of the read; linearizable by default. A Local read uses only the replica of the node that
-    /// answers, so its value may be stale, or may never have been committed. Over Orleans, every read is linearizable.
+    /// answers, so its value may be stale, or may never have been committed. Over Orleans, it is linearizable too.
+    /// A Settled read finds out what became of a change whose outcome was unknown.
     /// </summary>
     public Consistency Consistency { get; init; }
 

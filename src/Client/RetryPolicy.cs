@@ -39,7 +39,7 @@ public sealed class RetryPolicy
     /// <summary>
     /// How many times a change is retried after its response was lost. Default 3. A change that is conditional on a
     /// revision is retried until the deadline instead. The store applies the change at most once. If it can no longer
-    /// tell whether it has, the outcome is unknown: read the key.
+    /// tell whether it has, the outcome is unknown: read the key with <see cref="Consistency.Settled"/>.
     /// </summary>
     [OptionRange(0, int.MaxValue, "retries")]
     public int LostAnswerRetries { get; set; } = 3;

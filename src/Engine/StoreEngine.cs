@@ -69,10 +69,13 @@ public sealed class StoreEngine(
         MaxValueBytes(caller) is var limit && bytes > limit ? new Refusal.ValueTooLong(limit) : null;
 
     public async ValueTask<Result<ReadResult>> GetAsync(
-        Caller caller, Key key, Consistency consistency, CancellationToken cancellation) =>
-        (caller.Lacks(Role.Read, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal
-            ? refusal
-            : await store.GetAsync(Sampled(caller, key, isWrite: false), consistency, cancellation);
+        Caller caller, Key key, Consistency consistency, CancellationToken cancellation)
+    {
+        // A settled read writes to the disks, and can abort another client's transaction.
+        var role = consistency == Consistency.Settled ? Role.Write : Role.Read;
+        if ((caller.Lacks(role, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal) return refusal;
+        return await store.GetAsync(Sampled(caller, key, isWrite: false), consistency, cancellation);
+    }
 
     /// <summary>Validates a change of one key, and applies it.</summary>
     /// <param name="change">The change. It gets a new operation id if it has none.</param>

@@ -19,6 +19,15 @@ public interface IStoreGrain : IGrainWithIntegerKey
     [Alias("Get")]
     Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Reads a key's value, and decides its earlier changes whose outcome was unknown: see
+    /// <see cref="Consistency.Settled"/>.
+    /// </summary>
+    [AlwaysInterleave]
+    [Alias("GetSettled")]
+    Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetSettledAsync)}.");
+
     /// <summary>Reads the revisions that a key has kept, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("History")]

@@ -14,10 +14,14 @@ internal static class ClientCalls
     /// </summary>
     public static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
 
-    public static async Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation)
+    public static Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation) =>
+        GetAsync(engine, key, Consistency.Linearizable, cancellation);
+
+    public static async Task<KeyRead> GetAsync(
+        StoreEngine engine, string key, Consistency consistency, CancellationToken cancellation)
     {
         using var span = Trace();
-        var read = await engine.GetAsync(Client, KeyOf(engine, key, true), Consistency.Linearizable, cancellation);
+        var read = await engine.GetAsync(Client, KeyOf(engine, key, true), consistency, cancellation);
         var result = read.OrThrow(nameof(key));
         return KeyRead.From(result is ReadResult.Found found ? found.Dated(engine.Time) : result);
     }

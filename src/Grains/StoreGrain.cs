@@ -21,6 +21,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
         ClientCalls.GetAsync(engine, key, cancellationToken);
 
+    public Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken) =>
+        ClientCalls.GetAsync(engine, key, Consistency.Settled, cancellationToken);
+
     public Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken) =>
         ClientCalls.GetHistoryAsync(engine, key, cancellationToken);
 

@@ -17,6 +17,7 @@ public sealed class PermissionTests : IDisposable
     private static readonly Dictionary<string, Call> Calls = new()
     {
         ["get"] = Needs(Role.Read, Prefix, (e, c) => e.GetAsync(c, Mine, Consistency.Linearizable, default)),
+        ["settle"] = Needs(Role.Write, Prefix, (e, c) => e.GetAsync(c, Mine, Consistency.Settled, default)),
         ["change"] = Needs(Role.Write, Prefix, (e, c) => e.ChangeAsync(c, Mine, Put, default)),
         ["list"] = Needs(Role.Read, Prefix, (e, c) => e.ListAsync(c, Query, default)),
         ["list values"] = Needs(Role.Read, Prefix, (e, c) => e.ListValuesAsync(c, Query, _ => 0, default)),

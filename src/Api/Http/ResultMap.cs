@@ -20,9 +20,10 @@ internal static class ResultMap
         };
     }
 
-    /// <summary>Answers a change whose success has no body.</summary>
+    /// <summary>Answers a change whose success has no body, and which is harmless to repeat.</summary>
     public static Problem? Answer(HttpContext context, Result<WriteResult> written, int status)
     {
+        if (written.Value is WriteResult.Unknown(var reason)) return Unsettled(reason);
         var problem = written.Refusal is { } refusal ? Problems.Of(refusal) : ProblemOf(written.Value);
         if (problem is null) context.Response.StatusCode = status;
         return problem;

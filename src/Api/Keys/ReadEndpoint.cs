@@ -27,6 +27,8 @@ internal sealed class ReadEndpoint(StoreEngine engine)
             return Problems.BadRequest("If-Match is not supported with consistency=local: a local read has no ETag.");
         if (isLocal && revision.Value != 0)
             return Problems.BadRequest("'rev' is not supported with consistency=local: a history needs a majority.");
+        if (consistency.Value == Consistency.Settled && revision.Value != 0)
+            return Problems.BadRequest("'rev' is not supported with consistency=settled: settle the key first.");
 
         var context = request.Context;
         ReadResult result;
@@ -95,7 +97,8 @@ internal sealed class ReadEndpoint(StoreEngine engine)
         {
             null or "linearizable" => Consistency.Linearizable,
             "local" => Consistency.Local,
-            _ => Problems.BadRequest("The consistency must be linearizable (the default) or local."),
+            "settled" => Consistency.Settled,
+            _ => Problems.BadRequest("The consistency must be linearizable (the default), local or settled."),
         };
     }
 

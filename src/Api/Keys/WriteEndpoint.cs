@@ -62,6 +62,8 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (floor.Problem is { } noFloor) return noFloor;
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;
         var cleared = await engine.ClearAsync(request.Caller, floor.Value, request.Aborted);
+        if (cleared.Value is WriteResult.Unknown unknown)
+            return ResultMap.ProblemOf(unknown)! with { Detail = unknown.Reason + OutcomeTable.ClearAdvice };
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }
 

@@ -72,12 +72,17 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
             HelpName = "revision",
         };
         revision.RequireRevision();
+        var settled = new Option<bool>("--settled")
+        {
+            Description = "First decide earlier changes whose outcome was unknown.",
+        };
         return words.Make(
-            new("get", "Show the value of a key.") { words.Key, words.Raw, revision },
+            new("get", "Show the value of a key.") { words.Key, words.Raw, revision, settled },
             (parsed, _) => Task.FromResult<StoreCommand>(
                 new StoreCommand.Get(parsed.GetRequiredValue(words.Key), parsed.GetValue(words.Raw))
                 {
                     Revision = parsed.GetValue(revision),
+                    Consistency = parsed.GetValue(settled) ? Consistency.Settled : Consistency.Linearizable,
                 }));
     }
 

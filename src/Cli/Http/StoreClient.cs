@@ -7,6 +7,8 @@ namespace OrleansKv.Cli.Http;
 /// <summary>Sends a command's requests with the retries of the .NET client; failures become exit codes.</summary>
 internal sealed class StoreClient : IDisposable
 {
+    public const string SettleAdvice = "To find out, run 'kv get --settled KEY'.";
+
     private readonly Sender _sender;
     private readonly RetryPolicy _policy;
     private readonly Func<RetryPolicy, Access, StoreClient> _with;
@@ -97,12 +99,21 @@ internal sealed class StoreClient : IDisposable
             RetryResult<KvReply>.Unavailable end => throw Unavailable(end, ServersOf(choice)),
             RetryResult<KvReply>.Unknown(var reason) end => throw new CliException(
                 ExitCode.Unknown,
-                $"Outcome unknown: the change may have taken effect, or may still take effect ({reason}).")
+                UnknownOutcome(request, reason))
             {
                 RetryFailedCondition = end.RetryFailedCondition,
             },
             var other => throw new InvalidOperationException($"{other} is not handled."),
         };
+    }
+
+    /// <summary>The message for an unknown outcome. It replaces the node's advice, which is meant for HTTP.</summary>
+    private static string UnknownOutcome(KvRequest request, string reason)
+    {
+        var cause = reason.Replace(OutcomeTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal).TrimEnd('.');
+        var message = $"Outcome unknown: the change may have taken effect, or may still take effect ({cause}).";
+        var changesKeys = request.IdempotencyKey is not null || request.Operations > 0;
+        return changesKeys ? $"{message} {SettleAdvice}" : message;
     }
 
     /// <returns>A successful answer.</returns>

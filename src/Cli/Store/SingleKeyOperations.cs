@@ -69,9 +69,11 @@ internal sealed class SingleKeyOperations(CommandContext context)
     {
         var bytes = !context.Json || get.Raw || get.File is not null;
         var key = KeyArgument.Existing(get.Key);
+        if (get is { Revision: not null, Consistency: Consistency.Settled })
+            throw CliException.Usage("--settled reads the current value: leave out --revision.");
         var reply = await (get.Revision is { } revision
             ? context.Client.SendAndCheckAsync(servers, HistoryRequests.Get(key, revision, raw: bytes), cancellation)
-            : context.SendAsync(servers, KeyRequests.Get(key, raw: bytes), get.Key, cancellation));
+            : context.SendAsync(servers, KeyRequests.Get(key, raw: bytes, get.Consistency), get.Key, cancellation));
         if (get.File is { } file) await SaveAsync(get.Key, reply, file, cancellation);
         else if (get.Raw) WriteRaw(reply.Body);
         else if (!bytes) context.Out.WriteLine(Print.OneLine(Encoding.UTF8.GetString(reply.Body.Span)));

@@ -27,6 +27,8 @@ internal abstract record StoreCommand
     {
         /// <summary>The revision to read; null for the current one.</summary>
         public long? Revision { get; init; }
+
+        public Consistency Consistency { get; init; }
     }
 
     public sealed record TimeToLive(string Key) : StoreCommand;

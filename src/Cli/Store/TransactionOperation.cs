@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Store;
 
@@ -29,7 +30,8 @@ internal sealed class TransactionOperation(CommandContext context)
             Items(lists, "if").All(IsOfRevision)))
             throw new CliException(
                 ExitCode.Unknown,
-                $"Outcome unknown: the transaction may still take effect ({lost}; the retry changed nothing).");
+                $"Outcome unknown: the transaction may still take effect ({lost}; the retry changed nothing). "
+                + StoreClient.SettleAdvice);
         if (context.Json) Print.Element(context.Out, answer.RootElement);
         else foreach (var (operation, result) in steps) context.Out.WriteLine(Line(operation, result));
         if (succeeded) return;

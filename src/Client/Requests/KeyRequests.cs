@@ -14,6 +14,7 @@ internal static class KeyRequests
         var path = KeyAddress.Path(key);
         if (raw) path = KeyAddress.With(path, "raw");
         if (consistency == Consistency.Local) path = KeyAddress.With(path, "consistency=local");
+        if (consistency == Consistency.Settled) path = KeyAddress.With(path, "consistency=settled");
         return new(HttpMethod.Get, path) { IsRaw = raw };
     }
 

@@ -50,14 +50,16 @@ public sealed class InsufficientStorageException(string reason)
 /// <summary>
 /// The change may have taken effect, or may still. A retry is safe if the change has a revision as its condition, or
 /// an idempotency key that you gave it. UpdateAsync and UpdateManyAsync have neither: a second call may apply its
-/// function again, unless the function recognizes its own earlier change.
+/// function again, unless the function recognizes its own earlier change. To find out without a retry, read the key
+/// with <see cref="Consistency.Settled"/>: after a plain read, the change can still take effect.
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
-    : KeyValueException($"The change may have taken effect, or may still: {reason}")
+    : KeyValueException(
+        $"The change may have taken effect, or may still (for a key, Consistency.Settled finds out): {reason}")
 {
     /// <summary>
     /// Whether the store may have forgotten the change's id, so that a retry could apply the change twice. If so, read
-    /// the key instead of retrying.
+    /// the key with <see cref="Consistency.Settled"/> instead of retrying.
     /// </summary>
     public bool IsForgotten
     {

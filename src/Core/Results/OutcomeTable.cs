@@ -9,7 +9,12 @@ namespace OrleansKv;
 internal static class OutcomeTable
 {
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
-    public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
+    public const string RetryAdvice =
+        " To find out, retry it with the same Idempotency-Key, or read the key with consistency=settled.";
+
+    /// <summary>What to do after a clear with an unknown outcome, which no idempotency key covers.</summary>
+    public const string ClearAdvice =
+        " It takes effect within seconds once a majority is up, or never. Send it again to be certain.";
 
     /// <summary>
     /// The unknown outcome that a retry gets if the key no longer remembers whether an earlier attempt was applied.
@@ -91,7 +96,7 @@ internal static class OutcomeTable
         Wire: 17, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
         "The change may have taken effect, and a retry would not be recognized",
         _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
-            + " cleared. Read the key to find out; do not retry the change.",
+            + " cleared. Read the key with consistency=settled to find out; do not retry the change.",
         o => new Unknown(o.Reason) { IsForgotten = true },
         (o, _) => new OutcomeUnknownException(o.Reason) { IsForgotten = true },
         Metric: "unknown");

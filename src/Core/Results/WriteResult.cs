@@ -74,7 +74,7 @@ public abstract record WriteResult
     {
         /// <summary>
         /// Whether the key may have forgotten the change's id, so that a retry could apply the change twice. If so,
-        /// read the key to find out the outcome; do not retry.
+        /// read the key with <see cref="Consistency.Settled"/> to find out the outcome; do not retry.
         /// </summary>
         public bool IsForgotten { get; init; }
 

@@ -7,7 +7,15 @@ public enum Consistency
     Linearizable,
 
     /// <summary>
-    /// The read uses only this node's replica. The value may be stale, or may never have been committed.
+    /// The read uses only this node's replica. The value may be stale, or may never have been committed. Do not
+    /// use its revision as a condition: another value may have the same one.
     /// </summary>
     Local,
+
+    /// <summary>
+    /// A linearizable read that also decides the key's earlier changes whose outcome was unknown: one that has not
+    /// taken effect by now never will, unless its request is still on its way to a node. It may write to the disks, and
+    /// needs the right to write the key.
+    /// </summary>
+    Settled,
 }

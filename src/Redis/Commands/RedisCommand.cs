@@ -81,6 +81,12 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
     /// </summary>
     public bool OnlyDeclaresKeys { get; init; }
 
+    /// <summary>
+    /// Tells whether a call first decides the earlier changes of its key whose outcome was unknown. Such a call shares
+    /// no transaction with its neighbors in a pipeline. Null: no call does.
+    /// </summary>
+    public Predicate<RedisCall>? Settles { get; init; }
+
     /// <summary>Defines a read-only command whose first argument is its key.</summary>
     public static RedisCommand View(string name, int arity, Func<RedisCall, KeyStep> step) =>
         new(name, arity, Role.Read, KeyPlaces.First) { Step = (call, _) => step(call) };

@@ -56,7 +56,7 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
     public static CommandException Unknown(string what) => new($"UNKNOWN {what}", ErrorKind.Unknown);
 
     public static CommandException MayHaveChanged(string reason) =>
-        Unknown($"The change may or may not have taken effect: read the key to find out. {reason}");
+        Unknown($"The change may or may not have taken effect: to find out, read the key with GETEX. {reason}");
 
     /// <param name="what">
     /// The unsupported feature. It becomes a metric label, so never pass unchecked text from a client.

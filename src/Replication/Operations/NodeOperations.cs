@@ -26,10 +26,11 @@ internal sealed class NodeOperations
         OwnerServer = new(cluster, keys);
         Dispatcher = new(cluster, owners, OwnerClient);
         Reads = new(cluster, owners, proposers, keys, OwnerClient);
+        SettledReads = new(cluster, OwnerClient, Reads);
         Transactions = new(cluster, replica, OwnerClient, keys, proposers, Dispatcher);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
-        Histories = new(cluster, keys, OwnerClient, Reads, Lister.Scan);
+        Histories = new(cluster, keys, OwnerClient, Reads, Lister.Scan, Clearing);
         Snapshots = new(cluster, replica);
         Messages = new(cluster);
         Gate = new(cluster);
@@ -50,6 +51,8 @@ internal sealed class NodeOperations
     public ChangeDispatcher Dispatcher { get; }
 
     public KeyReads Reads { get; }
+
+    public SettledReads SettledReads { get; }
 
     public Coordinator Transactions { get; }
 

@@ -45,9 +45,11 @@ public sealed class NodeStore : INodeStore
         ReadResult? result = null;
         try
         {
-            return result = consistency == Consistency.Local
-                ? await ReadLocalAsync(key, cancellationToken)
-                : await _parts.Reads.GetAsync(key, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+            if (consistency == Consistency.Local) return result = await ReadLocalAsync(key, cancellationToken);
+            var read = consistency == Consistency.Settled
+                ? _parts.SettledReads.GetAsync(key, _cluster.Clock.Deadline)
+                : _parts.Reads.GetAsync(key, _cluster.Clock.Deadline);
+            return result = await read.WaitAsync(cancellationToken);
         }
         finally
         {

@@ -92,6 +92,12 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         return new(new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false, Retry = retry });
     }
 
+    public Task<RespClient> ConnectRedisAsync() => RespClient.ConnectAsync(_address.Redis!, new()
+    {
+        TargetHost = "localhost",
+        RemoteCertificateValidationCallback = (_, remote, _, _) => remote is not null,
+    });
+
     /// <param name="name">One of <see cref="Door.Names"/>.</param>
     /// <param name="token">Of no use at the doors inside Orleans.</param>
     public Door Open(string name, string token = Admin)

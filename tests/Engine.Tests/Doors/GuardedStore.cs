@@ -7,6 +7,10 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 {
     private const string Reason = "No majority answered.";
 
+    private int _settledReads;
+
+    public int SettledReads => Volatile.Read(ref _settledReads);
+
     public INodeStore Inner => inner;
 
     public TimeSpan Grace => inner.Grace;
@@ -21,6 +25,7 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public async ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken)
     {
+        if (consistency == Consistency.Settled) Interlocked.Increment(ref _settledReads);
         if (Outage is not { } outage) return await inner.GetAsync(key, consistency, cancellationToken);
         await outage(key, null);
         return new ReadResult.Unavailable(Reason);

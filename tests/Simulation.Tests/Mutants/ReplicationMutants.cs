@@ -23,6 +23,7 @@ internal static class ReplicationMutants
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
+        .. StrandedMutants.All,
         .. HistoryMutants.All,
         .. SlownessMutants.All,
         .. GrainMutants.All,

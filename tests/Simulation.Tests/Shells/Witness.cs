@@ -196,6 +196,7 @@ internal sealed class Witness(ShellWorld world)
         _chosen.Proposed(key, ballot, Ballot.None, entry);
         if (!_seen.TryGetValue((key, entry.Revision), out var same)) _seen[(key, entry.Revision)] = same = [];
         if (!same.Add(entry) || SlotExecution.OfSlot(key) is not null || IsOfRetryLog(key)) return;
+        if (key == ControlKeys.ClearTarget) return; // nodes write it, and not only to expire it
         if (world.Plan.TransactionClients > 0) return; // a value may be released and expire in one accept
         CheckExpiry(key, entry);
         foreach (var applied in entry.Applied)

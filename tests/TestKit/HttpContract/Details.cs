@@ -76,6 +76,8 @@ public static class Details
         new("GET", "/ct/read?consistency=local", 200, "{...") { Headers = ["If-None-Match: *"] },
         new("GET", "/ct/read?consistency=local", 400, Problem("bad-request"))
             { Headers = ["If-Match: *"] },
+        new("GET", "/ct/read?consistency=settled", 200, "{...") { Headers = ["If-Match: *"] },
+        new("GET", "/ct/read?consistency=settled&rev=1", 400, Problem("bad-request")),
         new("GET", "/ct/none", 404, Problem("no-such-key")) { Headers = ["If-Match: *"] },
         new("GET", "/ct/none", 404, Problem("no-such-key")) { Headers = ["If-None-Match: *"] },
         new("HEAD", "/ct/none", 404, ""),

@@ -82,8 +82,11 @@ public sealed class NodeClient(
         SendAsync(new(HttpMethod.Post, $"/{key}?op=increment") { Headers = { { "Idempotency-Key", $"{id:N}" } } }, age);
 
     /// <param name="age">Seconds since it was first sent; null: it does not say.</param>
-    public Task<Answer> BatchAsync(string json, double? age = null) => SendAsync(
-        new(HttpMethod.Post, "/_/batch") { Content = new StringContent(json, null, "application/json") }, age);
+    public Task<Answer> BatchAsync(string json, double? age = null) => PostAsync("/_/batch", json, age);
+
+    /// <inheritdoc cref="BatchAsync"/>
+    public Task<Answer> PostAsync(string path, string json, double? age = null) => SendAsync(
+        new(HttpMethod.Post, path) { Content = new StringContent(json, null, "application/json") }, age);
 
     /// <summary>Starts to replace the disk of a node.</summary>
     public Task<Answer> ReplaceAsync(string node) => ChangeNodesAsync($"replace={node}");

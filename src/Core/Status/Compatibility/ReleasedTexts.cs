@@ -15,6 +15,9 @@ internal static partial class ReleasedTexts
     /// </summary>
     private const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
 
+    /// <summary>The advice that nodes up to 0.8 add to an unknown outcome over HTTP.</summary>
+    public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
+
     public static WriteResult FromOlderPeer(WriteResult result) =>
         result is WriteResult.Unknown(Forgotten) unknown ? unknown with { IsForgotten = true } : result;
 

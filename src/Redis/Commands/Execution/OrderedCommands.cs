@@ -67,7 +67,7 @@ internal sealed class OrderedCommands(
     /// </summary>
     private static bool MayJoin(RedisCall call, RedisCall first) =>
         call.Command.Run is null && call.Queued is not { Watched.Count: > 0 }
-        && ReferenceEquals(call.Caller.Grant, first.Caller.Grant);
+        && call.Command.Settles?.Invoke(call) is not true && ReferenceEquals(call.Caller.Grant, first.Caller.Grant);
 
     private async Task RunAllAsync()
     {

@@ -64,6 +64,8 @@ internal static class StepRunner
     private static async ValueTask<RespReply> RunAsync(RedisCall call, int index, KeyStep step)
     {
         var (key, mayWrite) = (call.Keys[index], call.Command.Role != Role.Read);
+        if (call.Command.Settles?.Invoke(call) is true)
+            Checked(await call.Node.Engine.GetAsync(call.Caller, key, Consistency.Settled, CancellationToken.None));
         if (step.Shortcut is { } change
             && Checked(await call.Node.Engine.ChangeAsync(call.Caller, key, change, CancellationToken.None))
                 is (WriteResult.Committed or WriteResult.ConditionFailed) and var decided)

@@ -21,7 +21,7 @@ internal static class AssignCommands
         },
         Edit("msetnx", -3, KeyPlaces.Pairs, (call, keys) => SetAll(call, keys, 1, new("NX"))),
         Edit("msetex", -4, CountedPairs, SetAll),
-        Edit("getex", -2, GetAndExpire),
+        Edit("getex", -2, GetAndExpire) with { Settles = call => call.Count == 2 },
     ];
 
     /// <param name="replyOf">Builds the reply from whether the value was set. By default, OK or a null reply.</param>

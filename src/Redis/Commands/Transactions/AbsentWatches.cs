@@ -19,7 +19,10 @@ internal static class AbsentWatches
         var engine = flush.Node.Engine;
         var watchers = WatchersOf(flush);
         var before = await VersionsAsync(engine, caller, watchers.SelectMany(watcher => watcher.Absent));
-        CommandException.Checked(await engine.ClearAsync(caller, 0, CancellationToken.None));
+        var cleared = await engine.ClearAsync(caller, 0, CancellationToken.None);
+        if (cleared.Value is WriteResult.Unknown(var reason))
+            throw CommandException.Unknown(reason + OutcomeTable.ClearAdvice);
+        CommandException.Checked(cleared);
         foreach (var watcher in watchers)
         {
             // Skip a connection that ran a command meanwhile: it may have seen a value that was set between check and

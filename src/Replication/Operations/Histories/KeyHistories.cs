@@ -11,7 +11,8 @@ namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Reads, lists and purges histories. Only chosen entries are read (rule R133).</summary>
 internal sealed class KeyHistories(
-    ClusterContext cluster, KeyOperations operations, OwnerClient ownerClient, KeyReads reads, QuorumScan scan)
+    ClusterContext cluster, KeyOperations operations, OwnerClient ownerClient, KeyReads reads, QuorumScan scan,
+    Clearing clearing)
     : IHistoryStore
 {
     /// <summary>The most keys of a page that are read concurrently; each may have 1 MiB.</summary>
@@ -69,7 +70,7 @@ internal sealed class KeyHistories(
         var deadline = cluster.Clock.Deadline;
         var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
         if (table is not { Policies.Count: > 0 }) return table;
-        var current = await new Clearing(cluster).BeginAsync(deadline);
+        var current = await clearing.BeginAsync(deadline);
         if (current is not WriteResult.Committed { Revision: var epoch }) return null;
         if (epoch == ReplicaState.Initial.Epoch) return table;
         var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);

@@ -48,6 +48,16 @@ internal static class LockResolver
         return released.Result is WriteResult.Committed;
     }
 
+    /// <summary>Aborts an execution, unless it has already committed or aborted. Its locks stay.</summary>
+    /// <returns>False if no majority answered in time.</returns>
+    public static async Task<bool> DecideAsync(ClusterContext cluster, SlotExecution execution, Deadline deadline)
+    {
+        var slot = await ShareReadAsync(cluster, execution, deadline);
+        if (slot?.IsOpen(execution) is true)
+            slot = await ProposeAsync(cluster, execution, Decision(cluster, execution, SlotState.Empty), deadline);
+        return slot?.IsOpen(execution) is false;
+    }
+
     /// <summary>
     /// What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.
     /// </summary>

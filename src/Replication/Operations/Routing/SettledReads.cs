@@ -1,0 +1,24 @@
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
+
+namespace OrleansKv.Replication.Operations.Routing;
+
+/// <summary>
+/// Serves gets with <see cref="Consistency.Settled"/> (rule R168). A plain get writes nothing, so a change that only an
+/// absent node has stored can still be adopted after it.
+/// </summary>
+internal sealed class SettledReads(ClusterContext cluster, OwnerClient ownerClient, KeyReads reads)
+{
+    public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
+    {
+        // The proposer has an entry chosen above every earlier accept, even if the key is absent.
+        var (result, chosen) = await ownerClient.StepAsync(key, null, deadline);
+        if (chosen is null)
+            return new ReadResult.Unavailable((result as WriteResult.NotApplied)?.Reason ?? Refusals.NoAnswer);
+
+        // The stranded write may instead be the commit record of the transaction that holds this lock.
+        if (chosen.Lock is { } held && !await LockResolver.DecideAsync(cluster, held.Execution, deadline))
+            return new ReadResult.Unavailable(Refusals.NoAnswer);
+        return await reads.GetAsync(key, deadline);
+    }
+}

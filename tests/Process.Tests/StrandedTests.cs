@@ -1,0 +1,136 @@
+using System.Text.Json;
+using Xunit.Abstractions;
+
+namespace OrleansKv.Processes;
+
+/// <summary>Real nodes, of which A is cut off with writes that only it has stored, and then returns.</summary>
+/// <remarks>docs/internals/protocol/stranded.md.</remarks>
+[Tier(2)]
+public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
+{
+    /// <summary>A node repeats the text of its metrics for 300 ms.</summary>
+    private static readonly TimeSpan MetricsAge = TimeSpan.FromMilliseconds(350);
+
+    private readonly SecuredCluster _secured = new()
+    {
+        // The rounds leave time for relays that read A's metrics before they pass anything on.
+        Nodes = new(
+            timing: new { operation = 6000, round = 3000, suspicion = 3000 },
+            tls: new { cluster = SecuredCluster.Name }),
+    };
+
+    private PeerRelays _relays = null!;
+
+    private LocalCluster Cluster => _secured.Nodes;
+
+    private NodeClient A => Cluster.A.Client;
+
+    private NodeClient B => Cluster.B.Client;
+
+    public async Task InitializeAsync()
+    {
+        _relays = new(Cluster);
+        await _secured.OkAsync("certs create");
+        foreach (var node in Cluster.Nodes) node.Tls = SecuredCluster.With(_secured.Own(node.Name));
+        _relays.StartNodes();
+        await Cluster.JoinedAsync();
+        await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
+    }
+
+    public async Task DisposeAsync()
+    {
+        output.WriteLine(Cluster.Log);
+        _relays.Dispose();
+        await _secured.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Stranded_writes_change_no_key_that_was_written_or_settled_since()
+    {
+        var expiring = KeysOfA("expiring", 120);
+        var put = KeysOfA("put", 8);
+        var deleted = KeysOfA("deleted", 8);
+        await EachAsync([.. expiring, .. put, .. deleted], key => A.PutAsync(key, "1"), 201);
+        await CaughtUpAsync();
+        await EachAsync([.. expiring, .. put, .. deleted], key => A.PutAsync(key, "1"), 200);
+
+        _relays.Cut();
+        await Task.WhenAll(
+            EachAsync(expiring, key => A.PutAsync(key, "2", ttl: 2), 504),
+            EachAsync(put, key => A.PutAsync(key, "2"), 504), EachAsync(deleted, A.DeleteAsync, 504));
+        await Cluster.NoticeLossAsync(Cluster.A);
+        await WriteBacklogAsync();
+        await EachAsync(expiring, key => B.PutAsync(key, "3"), 200);
+        await EachAsync([.. put[1..], .. deleted], key => B.GetAsync($"{key}?consistency=settled"), 200);
+        Assert.Equal("1", await _secured.OkAsync($"get --settled --server B {put[0]}"));
+
+        await ReturnAsync();
+        await ExpectAsync(expiring, "3");
+        await ExpectAsync([.. put, .. deleted], "1");
+    }
+
+    [Fact]
+    public async Task A_stranded_clear_or_token_does_not_take_effect_when_its_node_returns()
+    {
+        (await B.PutAsync("before", "1")).MustBe(201);
+        await StrandAsync(async () => (await A.ClearAsync()).MustBe(504));
+        var later = KeysOfA("later", 100);
+        await EachAsync(later, key => B.PutAsync(key, "1"), 201);
+        await ReturnAsync();
+        await ExpectAsync(["before", .. later], "1");
+
+        var draft = JsonSerializer.Serialize(new { name = "stranded", hash = new string('a', 64), role = "admin" });
+        await StrandAsync(async () => (await A.PostAsync("/_/tokens", draft)).MustBe(504));
+        (await B.DeleteAsync("/_/tokens?name=stranded")).MustBe(404);
+        await ReturnAsync();
+        Assert.DoesNotContain("stranded", (await A.ReadAsync("/_/tokens")).MustBe(200).Body, StringComparison.Ordinal);
+    }
+
+    private static string[] KeysOfA(string prefix, int count)
+    {
+        NodeId[] nodes = [new(1), new(2), new(3)];
+        var keys = Enumerable.Range(0, int.MaxValue).Select(i => $"{prefix}/{i}");
+        return [.. keys.Where(key => Rendezvous.Owner(key, nodes) == nodes[0]).Take(count)];
+    }
+
+    private static async Task EachAsync(string[] keys, Func<string, Task<Answer>> send, int status) =>
+        Assert.All(await Task.WhenAll(keys.Select(send)), answer => answer.MustBe(status));
+
+    private async Task ExpectAsync(string[] keys, string value) => Assert.All(
+        await Task.WhenAll(keys.Select(B.ReadAsync)), answer => Assert.Equal(value, answer.MustBe(200).Value()));
+
+    /// <summary>Runs a command at A, and cuts A off just before its first accept reaches a peer.</summary>
+    private async Task StrandAsync(Func<Task> command)
+    {
+        var before = await AcceptsOfAAsync();
+        _relays.CutWhen(async () => await AcceptsOfAAsync() != before);
+        await command();
+        await Cluster.NoticeLossAsync(Cluster.A);
+    }
+
+    private async Task<string> AcceptsOfAAsync()
+    {
+        await Task.Delay(MetricsAge);
+        return (await A.GetAsync("/_/metrics")).MustBe(200).Body.Split('\n')
+            .Single(line => line.Contains("orleanskv_round=\"accept\"", StringComparison.Ordinal)).Split(' ')[1];
+    }
+
+    /// <summary>Gives A other keys to catch up on first, so that it acts on its stranded rows meanwhile.</summary>
+    private async Task WriteBacklogAsync()
+    {
+        foreach (var keys in Enumerable.Range(0, 3000).Chunk(100))
+        {
+            var operations = keys.Select(i => new { op = "put", key = $"backlog/{i}", value = i });
+            (await B.BatchAsync(JsonSerializer.Serialize(new { operations }))).MustBe(200);
+        }
+    }
+
+    private async Task ReturnAsync()
+    {
+        _relays.Heal();
+        await Cluster.ReadyAsync();
+        await CaughtUpAsync();
+    }
+
+    private Task CaughtUpAsync() => Task.WhenAll(Cluster.Nodes.Select(node => Cluster.CaughtUpAsync(node)));
+}

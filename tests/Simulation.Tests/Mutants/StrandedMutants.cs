@@ -1,0 +1,71 @@
+using OrleansKv.Consensus;
+using OrleansKv.Engine;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Histories;
+using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Simulation.Stranded;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong ways to treat a write that only an absent node has stored (rules R25, and R162 to R168).</summary>
+internal static class StrandedMutants
+{
+    private const string SameExpiry = "Entry.ExpiresAt != change.Expiry.Milliseconds";
+
+    public static IEnumerable<Mutant> All =>
+    [
+        Wrong("an expiry deletes the revision of a local row", "AStrandedExpiryLeavesALaterPut",
+            new(typeof(KeyMaintenance), "ExpireAsync", "Change.Expire(cluster.Ids.Next(), overdue)",
+                "Change.Delete(cluster.Ids.Next(), overdue.Milliseconds)"),
+            new(typeof(Expirer), "ExpireAsync", "new(overdue.ExpiresAt)",
+                "new(((ReadResult.Found)overdue.ToLocalAnswer()).Revision)")),
+        Wrong("an expiry deletes any value that expires", "AStrandedExpiryLeavesANewLease",
+            new Edit(typeof(Batch), "Decide", SameExpiry, "Entry.ExpiresAt == 0")),
+        Wrong("local sizes refuse a transaction", "OutdatedSizesRefuseNothing", new Edit(
+            typeof(TransactionSizeCheck), "RefusalAsync", "await ConfirmAsync(plan, deadline)", "size.Refusal")),
+        Wrong("a settled read is a plain read", "ASettledNewKeyNeverReturns",
+            new Edit(typeof(NodeStore), "GetAsync", "_parts.SettledReads", "_parts.Reads")),
+        Wrong("a settled read leaves a transaction open", "ASettledTransactionNeverReturns",
+            new Edit(typeof(SettledReads), "GetAsync", "is { } held &&", "is { Span: < 0 } held &&")),
+
+        Wrong("a clear is installed without being chosen", "AClearThatOneNodeInstalledIsFinished", new Edit(
+            typeof(Clearing), "RunAsync", "if (await ChooseAsync(next, deadline) is { } failure) return failure;", "")),
+        Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
+            typeof(ControlKeySettler), "LookAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
+        Wrong("a bare promise is not settled", "AClearThatOneNodeAcceptedNeverHappens",
+            new Edit(typeof(ControlKeySettler), "SettleAsync", "row is null ||", "row?.Entry is null ||")),
+        Wrong("an unproven entry is not settled", "AClearThatAMinorityAcceptedIsDecided", new Edit(
+            typeof(ControlKeySettler), "SettleAsync", "!watched.WasOpen",
+            "!watched.WasOpen || promised == row.Accepted")),
+        Wrong("a control key is changed under a held term", "AClearAfterManyOthersNeverHappens",
+            new Edit(typeof(Proposer), "Begin", "_isControlKey ||", "")),
+        Wrong("a term of a control key begins with the identity", "AStrandedTokenNeverWorks",
+            new Edit(typeof(Proposer), "KeepingIds", "!_isControlKey &&", "")),
+        Wrong("an open promise of a control key is erased", "TheEvidenceOfAClearIsNotErased",
+            new Edit(typeof(Acceptor), "OnErase", "held.Promised > held.Accepted", "held.Promised < held.Accepted")),
+        Wrong("new voters settle nothing", "AClearDoesNotOutlastItsWitnesses",
+            new Edit(typeof(ControlKeySettler), "Watch", "ConfigurationEpoch: > 1", "ConfigurationEpoch: < 0")),
+        Wrong("a start settles nothing", "ATokenOfAnOlderReleaseNeverWorks",
+            new Edit(typeof(ControlKeySettler), "Watch", "|| replica.TryReadLocal(key) is not null", "")),
+        Wrong("the target of a clear expires", "OnlyOlderReleasesExpireATarget",
+            new Edit(typeof(Expirer), "NeedsActionAt", "key == ControlKeys.ClearTarget", "now < 0")),
+
+        Wrong("a read shows that there is no such token", "ARevokedTokenStaysRevoked",
+            new Edit(typeof(AccessControl), "ChangeAsync", "SettleAsync", "GetAsync")),
+        Wrong("a read shows that a policy is set already", "APolicyThatWasSetAgainStays",
+            new Edit(typeof(PolicyEdits), "WriteAsync", "ReadByProposingAsync", "GetAsync")),
+        Wrong("a cancel succeeds without a write", "ACanceledExchangeStaysCanceled", new Edit(
+            typeof(VoterChanges), "CancelAsync", "await ConfirmUnchangedAsync(mine)", "new(mine.Current, true)")),
+        Wrong("an existing voter is added without a write", "AVoterThatWasAddedAgainStays",
+            new Edit(typeof(VoterChanges), "BeginAsync", "await ConfirmUnchangedAsync(mine)", "result")),
+        Wrong("one of two voters cannot cancel a change", "AStrandedAdditionBlocksNoNewDisk",
+            new Edit(typeof(Reconfiguration), "PlanDuringChange", "|| isStuck", "")),
+    ];
+
+    private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>
+        new(name, 1, edits) { Check = typeof(StrandedScenarios).FullName!, Theme = scenario };
+}
