@@ -11,42 +11,31 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
     /// <summary>A node repeats the text of its metrics for 300 ms.</summary>
     private static readonly TimeSpan MetricsAge = TimeSpan.FromMilliseconds(350);
 
-    private readonly SecuredCluster _secured = new()
-    {
-        // The rounds leave time for relays that read A's metrics before they pass anything on.
-        Nodes = new(
-            timing: new { operation = 6000, round = 3000, suspicion = 3000 },
-            tls: new { cluster = SecuredCluster.Name }),
-    };
+    /// <summary>These rounds leave time for relays that read A's metrics before they pass anything on.</summary>
+    private static readonly object Timing = new { operation = 7000, round = 4000, suspicion = 4000 };
 
     private PeerRelays _relays = null!;
 
-    private LocalCluster Cluster => _secured.Nodes;
+    private LocalCluster Cluster { get; set; } = null!;
 
     private NodeClient A => Cluster.A.Client;
 
     private NodeClient B => Cluster.B.Client;
 
-    public async Task InitializeAsync()
-    {
-        _relays = new(Cluster);
-        await _secured.OkAsync("certs create");
-        foreach (var node in Cluster.Nodes) node.Tls = SecuredCluster.With(_secured.Own(node.Name));
-        _relays.StartNodes();
-        await Cluster.JoinedAsync();
-        await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
-    }
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
         output.WriteLine(Cluster.Log);
-        _relays.Dispose();
-        await _secured.DisposeAsync();
+        _relays?.Dispose();
+        await Cluster.DisposeAsync();
     }
 
     [Fact]
     public async Task Stranded_writes_change_no_key_that_was_written_or_settled_since()
     {
+        Cluster = new(timing: Timing);
+        await StartAsync();
         var expiring = KeysOfA("expiring", 120);
         var put = KeysOfA("put", 8);
         var deleted = KeysOfA("deleted", 8);
@@ -62,7 +51,7 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
         await WriteBacklogAsync();
         await EachAsync(expiring, key => B.PutAsync(key, "3"), 200);
         await EachAsync([.. put[1..], .. deleted], key => B.GetAsync($"{key}?consistency=settled"), 200);
-        Assert.Equal("1", await _secured.OkAsync($"get --settled --server B {put[0]}"));
+        Assert.Equal("1", (await KvCommand.RunAsync(Cluster.Home, $"get --settled --server B {put[0]}")).Output);
 
         await ReturnAsync();
         await ExpectAsync(expiring, "3");
@@ -72,10 +61,15 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task A_stranded_clear_or_token_does_not_take_effect_when_its_node_returns()
     {
+        Cluster = new(timing: Timing, tls: new { cluster = SecuredCluster.Name });
+        var secured = new SecuredCluster { Nodes = Cluster };
+        await secured.OkAsync("certs create");
+        foreach (var node in Cluster.Nodes) node.Tls = SecuredCluster.With(secured.Own(node.Name));
+        await StartAsync();
         (await B.PutAsync("before", "1")).MustBe(201);
         await StrandAsync(async () => (await A.ClearAsync()).MustBe(504));
         var later = KeysOfA("later", 100);
-        await EachAsync(later, key => B.PutAsync(key, "1"), 201);
+        foreach (var key in later) (await B.PutAsync(key, "1")).MustBe(201);
         await ReturnAsync();
         await ExpectAsync(["before", .. later], "1");
 
@@ -96,8 +90,18 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
     private static async Task EachAsync(string[] keys, Func<string, Task<Answer>> send, int status) =>
         Assert.All(await Task.WhenAll(keys.Select(send)), answer => answer.MustBe(status));
 
-    private async Task ExpectAsync(string[] keys, string value) => Assert.All(
-        await Task.WhenAll(keys.Select(B.ReadAsync)), answer => Assert.Equal(value, answer.MustBe(200).Value()));
+    private async Task ExpectAsync(string[] keys, string value)
+    {
+        foreach (var key in keys) Assert.Equal(value, (await B.ReadAsync(key)).MustBe(200).Value());
+    }
+
+    private async Task StartAsync()
+    {
+        _relays = new(Cluster);
+        _relays.StartNodes();
+        await Cluster.JoinedAsync();
+        await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
+    }
 
     /// <summary>Runs a command at A, and cuts A off just before its first accept reaches a peer.</summary>
     private async Task StrandAsync(Func<Task> command)

@@ -101,6 +101,7 @@ public sealed class ClearingTests
     {
         var floor = new Floor(new Ballot(7, NodeId.Parse("A"), 1, 0), 900);
         foreach (var link in _bench.Links) link.Store.Commit(new() { State = new(1, floor) });
+        _bench.Cluster.Terms.Observe(floor.Ballot); // no time passes here, so a refused prepare would not be repeated
         await RunAsync(700);
         Assert.All(_bench.Links, link => Assert.Equal(floor, link.Store.State.Floor));
     }
