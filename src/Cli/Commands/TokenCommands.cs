@@ -108,7 +108,11 @@ internal sealed class TokenCommands(Terminal terminal)
         {
             await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
         }
-        catch (CliException e) when (file is not null && e.Code != ExitCode.Unknown)
+        catch (CliException e) when (e.Code == ExitCode.Unknown)
+        {
+            throw new CliException(e.Code, $"{e.Message} To start over, run 'kv token revoke {name}' first.");
+        }
+        catch (CliException) when (file is not null)
         {
             File.Delete(file);
             throw;

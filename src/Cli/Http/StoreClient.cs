@@ -112,7 +112,7 @@ internal sealed class StoreClient : IDisposable
     {
         var cause = reason.Replace(OutcomeTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal).TrimEnd('.');
         var message = $"Outcome unknown: the change may have taken effect, or may still take effect ({cause}).";
-        var changesKeys = request.IdempotencyKey is not null || request.Operations > 0;
+        var changesKeys = !request.IsAboutCluster && (request.IdempotencyKey is not null || request.Operations > 0);
         return changesKeys ? $"{message} {SettleAdvice}" : message;
     }
 

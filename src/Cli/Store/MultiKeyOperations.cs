@@ -62,7 +62,9 @@ internal sealed class MultiKeyOperations(CommandContext context)
         var why = code == ExitCode.NotFound
             ? $"No such key: {key}"
             : ValueJson.Text(result, "detail") ?? ValueJson.Text(result, "title") ?? $"status {status}";
-        if (lost is not null) why = $"it may have been stored ({lost}; the retry was refused: {why.TrimEnd('.')}).";
+        if (lost is not null)
+            why = $"it may have been stored ({lost}; the retry was refused: {why.TrimEnd('.')}). "
+                + StoreClient.SettleAdvice;
         if (context.Json) Print.Failed(context.Out, key, status, code, why);
         else if (code == ExitCode.NotFound) context.Terminal.Error.WriteLine(Print.Visible(why));
         else context.Terminal.Error.WriteLine(Print.Visible($"{key}: {why}"));

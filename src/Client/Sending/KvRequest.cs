@@ -69,7 +69,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// Whether the path is a cluster-wide endpoint. All other paths are scoped to the application, where an unknown one
     /// is refused.
     /// </summary>
-    private bool IsAboutCluster => PathAndQuery.Split('?')[0] is "/" or "/_/apps" or "/_/cluster" or "/_/tokens"
+    public bool IsAboutCluster => PathAndQuery.Split('?')[0] is "/" or "/_/apps" or "/_/cluster" or "/_/tokens"
         or "/_/verify" or "/_/metrics" or "/_/health/live" or "/_/health/ready";
 
     public HttpRequestMessage ToMessage(Server server)

@@ -44,7 +44,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
 
     public async ValueTask<Result<TokenTable>> ListAsync(Caller caller, CancellationToken cancellation)
     {
-        var read = await ReadAsync(caller, cancellation);
+        var read = await ReadAsync(caller, settles: false, cancellation);
         return read.Refusal is { } refusal ? refusal : read.Value.Table;
     }
 
@@ -72,11 +72,13 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
             cancellation);
 
     private async ValueTask<Result<(TokenTable Table, long? Revision)>> ReadAsync(
-        Caller caller, CancellationToken cancellation)
+        Caller caller, bool settles, CancellationToken cancellation)
     {
         if (caller.Lacks(Role.Admin) is { } refusal) return refusal;
         if (store is null) return new Refusal.NoTokens();
-        var read = await store.GetAsync(TokenTable.Name, cancellation);
+        var read = settles
+            ? await store.SettleAsync(TokenTable.Name, cancellation)
+            : await store.GetAsync(TokenTable.Name, cancellation);
         if (read is ReadResult.Unavailable(var reason)) return new Refusal.Unavailable(reason);
         return (TokenTable.Of(read), (read as ReadResult.Found)?.Revision);
     }
@@ -87,22 +89,16 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         audit.Record(caller, action);
         for (var attempt = 1; ; attempt++)
         {
-            var read = await ReadAsync(caller, cancellation);
+            // An absent node may have stored a token that a plain read would not show, or the reverse (rule R167).
+            var read = await ReadAsync(caller, settles: true, cancellation);
             if (read.Refusal is { } noTable) return noTable;
             var changed = change(read.Value.Table);
-            if (changed.Refusal is { } refusal)
-            {
-                // An absent node may have stored the token that this table lacks, or the reverse (rule R167).
-                var settled = await store!.SettleAsync(TokenTable.Name, cancellation);
-                if (settled is ReadResult.Unavailable(var reason)) return new Refusal.Unavailable(reason);
-                if (change(TokenTable.Of(settled)).Refusal is not null) return refusal;
-                continue;
-            }
+            if (changed.Refusal is { } refusal) return refusal;
             if (changed.Value.ToValue() is not { } value) return new Refusal.TooManyTokens(TokenTable.MaxTokens);
             var result = await store!.CompareAndSetAsync(
                 TokenTable.Name, value, read.Value.Revision, CancellationToken.None);
             _cache!.Forget();
-            if (result is not WriteResult.ConditionFailed || attempt >= Attempts) return result;
+            if (result is not WriteResult.ConditionFailed || attempt == Attempts) return result;
         }
     }
 }

@@ -53,10 +53,13 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
     public static CommandException NotDone(string reason) =>
         new($"TRYAGAIN The command was not carried out. {reason}", ErrorKind.TryAgain);
 
+    /// <summary>What to do after an unknown outcome: a plain GET would not decide it.</summary>
+    public const string SettleAdvice = "To find out, read each key with GETEX.";
+
     public static CommandException Unknown(string what) => new($"UNKNOWN {what}", ErrorKind.Unknown);
 
     public static CommandException MayHaveChanged(string reason) =>
-        Unknown($"The change may or may not have taken effect: to find out, read the key with GETEX. {reason}");
+        Unknown($"The change may or may not have taken effect. {SettleAdvice} {reason}");
 
     /// <param name="what">
     /// The unsupported feature. It becomes a metric label, so never pass unchecked text from a client.

@@ -26,6 +26,7 @@ internal sealed class BackgroundWork
     private readonly CommitMonitor _commits;
     private readonly SharePreparer _sharePreparer;
     private readonly Expirer _expirer;
+    private readonly ControlKeySettler _settler;
     private readonly Eraser _eraser;
     private readonly RowUpkeep _rows;
     private readonly SlotPool _slots;
@@ -53,6 +54,8 @@ internal sealed class BackgroundWork
         Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);
         _slots = operations.Transactions.Slots;
+        _settler = new(cluster, voters, replica, operations.Gate);
+        _settler.CheckForInterruptedClear();
         _expirer = new(replica, operations.Maintenance, cluster, log)
         {
             IsBehind = () => !CatchUp.IsCurrent,
@@ -131,7 +134,7 @@ internal sealed class BackgroundWork
     private Task RunDiskLoopsAsync() => Task.WhenAll(
         _rows.RunAsync(_stop), _expirer.RunAsync(_stop), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask,
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
-        new ControlKeySettler(_cluster, _voters, _replica).RunAsync(_stop),
+        _settler.RunAsync(_stop),
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     /// <summary>

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
@@ -14,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// later (rule R164), and installs a clear whose target is chosen (rule R166). It sends nothing while this replica's
 /// rows stay the same.
 /// </summary>
-internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, Replica replica)
+internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, Replica replica, ChangeGate gate)
 {
     /// <summary>The longest pause between two looks at the rows, in milliseconds.</summary>
     private const int LongestPause = 1000;
@@ -25,6 +26,11 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
 
     /// <summary>The highest target of a clear that this node knows to be chosen.</summary>
     private long _clearTarget;
+
+    /// <summary>Closes the gate if the last process left a clear unfinished. Called before the node serves.</summary>
+    public void CheckForInterruptedClear() => gate.AwaitsClear =
+        replica.Store.Loss is null
+        && ClearTarget.Of(replica.TryReadLocal(ControlKeys.ClearTarget)?.Value) > cluster.Terms.Epoch;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -65,8 +71,9 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
     {
         var chosen = await SettleAsync(watched);
         if (watched.Key != ControlKeys.ClearTarget) return;
-        _clearTarget = Math.Max(_clearTarget, ClearTarget.Of(chosen));
+        _clearTarget = Math.Max(_clearTarget, ClearTarget.Of(chosen?.Value));
         if (_clearTarget > cluster.Terms.Epoch) await Majority.InstallAsync(cluster, _clearTarget);
+        if (!watched.MayLackEvidence && _clearTarget <= cluster.Terms.Epoch) gate.AwaitsClear = false;
     }
 
     /// <summary>Makes sure that an entry is chosen at or above every ballot that this replica has promised.</summary>

@@ -24,6 +24,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var before = voters.Known;
         while (true)
         {
+            // The operator may have given up during the pause, and canceled the change at another node (rule R163).
+            if (cluster.Pauses.HasResumed) return new(before?.Target ?? default, false, Refusals.Resumed.Reason, true);
             VoterChangeResult result;
             if (voters.Voting is not { } mine) result = await AskVoterAsync(change);
             else if (change is null) result = await CancelAsync(mine);

@@ -11,19 +11,20 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// <summary>Milliseconds between two checks whether all changes in progress have finished.</summary>
     private const int DrainPause = 5;
 
-    /// <summary>
-    /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
-    /// applied after the pause.
-    /// </summary>
-    public static readonly WriteResult.NotApplied Resumed =
-        new("This node has just resumed after a pause, and the request may have waited since before it.");
-
     private int _count;
     private volatile Drain? _drain;
+    private volatile bool _awaitsClear;
+
+    /// <summary>
+    /// Whether this node has started with a clear that is not installed. A change that it acknowledged now could be
+    /// deleted a moment later (rule R166).
+    /// </summary>
+    internal bool AwaitsClear { get => _awaitsClear; set => _awaitsClear = value; }
 
     /// <summary>Why no change of any kind may begin now; null if one may. Read after <see cref="Enter"/>.</summary>
     internal WriteResult? WriteRefusal => cluster.Refusals.NotServing is { } outside ? outside
-        : cluster.Pauses.HasResumed ? Resumed
+        : cluster.Pauses.HasResumed ? Refusals.Resumed
+        : AwaitsClear && cluster.Node.HasVote ? new($"{cluster.Self} must first finish an interrupted clear.")
         : IsDraining ? new($"{cluster.Self} is being removed from the cluster: use another node.")
         : null;
 

@@ -183,7 +183,8 @@ public sealed class NodeStore : INodeStore
         try
         {
             return result = _gate.WriteRefusal
-                ?? await _parts.Clearing.RunAsync(revisionFloor, epoch, deadline).WaitAsync(cancellationToken);
+                ?? await _parts.Clearing.RunAsync(revisionFloor, epoch, deadline, cancellationToken)
+                    .WaitAsync(cancellationToken);
         }
         finally
         {

@@ -33,8 +33,12 @@ public sealed class SystemKeys : ISystemStore
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
         _keys.GetAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
-    public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
-        _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+    public async Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken)
+    {
+        // A command begins here, and may have waited in a socket for the whole pause (rule R163).
+        if (_cluster.Pauses.HasResumed) return new ReadResult.Unavailable(Refusals.Resumed.Reason);
+        return await _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+    }
 
     /// <summary>
     /// Reads the value in this node's replica, without asking others: it may be old, or never be chosen.

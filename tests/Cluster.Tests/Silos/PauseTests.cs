@@ -1,6 +1,6 @@
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 
@@ -25,7 +25,7 @@ public sealed class PauseTests(SiloCluster cluster) : SiloTest(cluster)
                 return pauses.HasResumed;
             });
             KeyWrite[] late = [await grain.TrySetAsync("late"), await store.ClearAsync()];
-            Assert.All(late, write => Assert.Equal(ChangeGate.Resumed, write.ToResult()));
+            Assert.All(late, write => Assert.Equal(Refusals.Resumed, write.ToResult()));
         }
         finally
         {

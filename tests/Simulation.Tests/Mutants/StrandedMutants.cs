@@ -5,6 +5,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Histories;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Simulation.Stranded;
@@ -55,9 +56,18 @@ internal static class StrandedMutants
             new Edit(typeof(Expirer), "NeedsActionAt", "key == ControlKeys.ClearTarget", "now < 0")),
 
         Wrong("a read shows that there is no such token", "ARevokedTokenStaysRevoked",
-            new Edit(typeof(AccessControl), "ChangeAsync", "SettleAsync", "GetAsync")),
+            new Edit(typeof(AccessControl), "ChangeAsync", "settles: true", "settles: false")),
         Wrong("a read shows that a policy is set already", "APolicyThatWasSetAgainStays",
-            new Edit(typeof(PolicyEdits), "WriteAsync", "ReadByProposingAsync", "GetAsync")),
+            new Edit(typeof(PolicyEdits), "WriteAsync", "if (changesNothing && table.Version == 0)",
+                "if (changesNothing) return new WriteResult.Committed(table.Version, false); if (changesNothing)")),
+        Wrong("a slow edit overwrites a later one", "ASlowPolicyLosesToALaterOne",
+            new Edit(typeof(PolicyEdits), "WriteAsync", "|| cluster.Clock.IsPast(firstDeadline)", "")),
+        Wrong("a change of the voters begins after a pause", "APausedNodeDropsItsCommands",
+            new Edit(typeof(VoterChanges), "RunAsync", "cluster.Pauses.HasResumed", "since < 0")),
+        Wrong("a control key is changed after a pause", "APausedNodeDropsItsCommands", new Edit(
+            typeof(KeyProposer), "RefusalOf", "_cluster.Pauses.HasResumed", "_cluster.Clock.Now < 0")),
+        Wrong("a node serves before it has finished its clear", "ARestartFinishesAClearFirst",
+            new Edit(typeof(BackgroundWork), "BackgroundWork", "_settler.CheckForInterruptedClear();", "")),
         Wrong("a cancel succeeds without a write", "ACanceledExchangeStaysCanceled", new Edit(
             typeof(VoterChanges), "CancelAsync", "await ConfirmUnchangedAsync(mine)", "new(mine.Current, true)")),
         Wrong("an existing voter is added without a write", "AVoterThatWasAddedAgainStays",

@@ -18,6 +18,7 @@ internal static class ControlKeyScenarios
         (3, AStrandedTokenNeverWorks), (3, ATokenOfAnOlderReleaseNeverWorks), (3, ARevokedTokenStaysRevoked),
         (3, APolicyThatWasSetAgainStays), (3, AStrandedPolicyNeverHolds), (3, AStrandedExchangeNeverBegins),
         (3, ACanceledExchangeStaysCanceled), (3, AVoterThatWasAddedAgainStays), (2, AStrandedAdditionBlocksNoNewDisk),
+        (3, ASlowPolicyLosesToALaterOne), (3, APausedNodeDropsItsCommands), (1, ARestartFinishesAClearFirst),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -89,6 +90,52 @@ internal static class ControlKeyScenarios
         stage.Pass(15_000);
         var target = stage.World.Chosen(ControlKeys.ClearTarget)!;
         Expect(true, target.IsOverdue(stage.World.EarliestClock), "the target is kept, and overdue");
+    }
+
+    private static void ARestartFinishesAClearFirst(Stage stage)
+    {
+        stage.Strand(ControlKeys.ClearTarget, ClearAsync);
+        Expect(1, stage['A'].Disk.Content.State.Epoch, "the clear epoch at the crash");
+        stage.Start("A");
+        var put = Change.Set(stage.World.NewId(), Attempt.ValueOf(2));
+        var result = stage.Ask('A', host => host.Store.ChangeAsync(X, put, default).AsTask());
+        stage.Pass(Stranding.AWhile);
+        stage.Expect('A', X, result is WriteResult.Committed ? 2 : null);
+        result = stage.Ask('A', host => host.Store.ChangeAsync(X, put, default).AsTask());
+        Expect(true, result is WriteResult.Committed, $"a put after the clear ends as {result}");
+    }
+
+    /// <summary>The commands have waited in A's sockets, or between their own steps, while A was paused.</summary>
+    private static void APausedNodeDropsItsCommands(Stage stage)
+    {
+        stage.Pass(1000);
+        stage['A'].Process!.Pause(6000);
+        stage.Pass(7000);
+        var table = new TokenTable([]).ToValue()!;
+        var written = stage.Ask('A', host => host.SystemKeys.CompareAndSetAsync(TokenTable.Name, table, null, default));
+        Expect(true, written is WriteResult.NotApplied, $"a write of the tokens ends as {written}");
+        Expect(false, stage.Ask('A', host => CreateTokenAsync(host, "late")) is WriteResult.Committed, "a token");
+        Expect(true, stage.Ask('A', host => KeepAsync(host, 1)) is WriteResult.NotApplied, "a policy is refused");
+        Expect(true, stage.TryBegin('A', VoterChange.To(Stage.Set("AB"))) is not null, "a removal is refused");
+    }
+
+    /// <summary>An edit that also keeps more first scans its keys, which takes longer than its client waits.</summary>
+    private static void ASlowPolicyLosesToALaterOne(Stage stage)
+    {
+        var old = Enumerable.Range(0, 10).Select(i => new HistoryPolicy($"p{i}/", 20, TimeSpan.FromHours(1))).ToList();
+        stage.Ask('B', host => SetAsync(host, old));
+        stage.World.DelaysReply = sent => sent is PeerRequest.Protocol or PeerRequest.Ping ? 0 : 200;
+        Task? slow = null;
+        var edited = old.Select(policy => new HistoryPolicy(policy.Prefix, 2, null));
+        stage['A'].Process!.Run(() => slow = SetAsync(stage['A'].Host!, edited));
+        stage.Pass(1600);
+        Expect(false, slow!.IsCompleted, "the slow edit has ended");
+        Expect(true, stage.Ask('B', host => SetAsync(host, old)) is WriteResult.Committed, "the policies are reset");
+        stage.Until("the slow edit ends", () => slow.IsCompleted);
+        Expect(20, stage.Ask('B', host => host.Store.Histories.ReadPoliciesAsync(default))?.Policies[0].Count, "count");
+
+        static Task<WriteResult> SetAsync(ReplicaHost host, IEnumerable<HistoryPolicy> policies) =>
+            host.Store.Histories.EditPoliciesAsync(_ => PolicyTable.Of(policies), default);
     }
 
     private static void ALaterPutSurvives(Stage stage)

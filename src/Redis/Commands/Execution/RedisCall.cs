@@ -209,7 +209,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     {
         Log.CommandFailed(node.Log, e, command.Name);
         return CommandException.Unknown(
-            "The node failed unexpectedly, and its log says why; a change may or may not have taken effect.").Reply;
+            "The node failed unexpectedly, and its log says why; a change may or may not have taken effect. "
+            + CommandException.SettleAdvice).Reply;
     }
 
     /// <summary>

@@ -107,7 +107,9 @@ internal static class StepRunner
             }
             catch (CommandException e) when (writesMany && (replies.Count > 0 || started.Any(MayBeDone)))
             {
-                throw Unknown($"Some of the keys may have been changed and others not. One failed with: {e.Message}");
+                throw Unknown(
+                    $"Some of the keys may have been changed and others not. {SettleAdvice} "
+                    + $"One failed with: {e.Message}");
             }
         }
         return combine(replies);

@@ -45,7 +45,8 @@ internal sealed class SplitTransaction(RedisCall exec)
         throw _mayHaveChanged
             ? CommandException.Unknown(
                 $"The transaction was too large to be atomic. The first {_replies.Count} of its {_calls.Count} commands"
-                + $" were carried out, and some later ones may have been. The next failed with: {_failure.Message}")
+                + $" were carried out, and some later ones may have been. {CommandException.SettleAdvice}"
+                + $" The next failed with: {_failure.Message}")
             : _failure;
     }
 

@@ -9,6 +9,13 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 
     internal static readonly WriteResult.NotApplied TooLate = new("It arrived after its deadline.");
 
+    /// <summary>
+    /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
+    /// applied after the pause.
+    /// </summary>
+    public static readonly WriteResult.NotApplied Resumed =
+        new("This node has just resumed after a pause, and the request may have waited since before it.");
+
     /// <summary>The refusal of a node that has no vote, and so must not propose; otherwise null.</summary>
     public WriteResult.NotApplied? NoVote =>
         node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote.");

@@ -18,11 +18,15 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
     private static readonly WriteResult TooMany = new WriteResult.TooLong(
         $"A cluster has at most {Limits.HistoryPolicies} history policies: end some, or use a shorter prefix.");
 
+    private static readonly WriteResult Overtaken =
+        new WriteResult.NotApplied("The history policies were changed meanwhile: check them, and try again.");
+
     /// <inheritdoc cref="IHistoryStore.EditPoliciesAsync"/>
     /// <param name="abandoned">The client has left: the edit continues, unless another one has come first.</param>
     public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
+        if (cluster.Pauses.HasResumed) return Refusals.Resumed;
         var configuration = cluster.Terms.ConfigurationEpoch;
         var result = await WriteAsync(edit, abandoned);
         if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;
@@ -39,21 +43,29 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
     {
         WriteResult? doubt = null;
         var deadline = cluster.Clock.Deadline;
+        var firstDeadline = deadline;
         var trimmed = 0L; // the version whose hidden revisions are gone; before the first there are none
         while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
         {
             if (await cluster.WaitForClocksAsync(deadline) is not { } now) break;
             if (edit(table) is not { } edited) return doubt ?? TooMany;
             var bytes = WithoutFutureTimes(edited, now).ToBytes();
-            if (bytes.AsSpan().SequenceEqual(table.ToBytes()))
+
+            // An absent node may have stored another edit, and a running one may still be trimming for one. So even an
+            // edit that changes nothing writes a new version, which both lose to (rule R167).
+            var changesNothing = bytes.AsSpan().SequenceEqual(table.ToBytes());
+            if (changesNothing && table.Version == 0)
             {
-                // An absent node may have stored another edit, which only a proposal rules out (rule R167).
+                // A first version would make every change look up its policy. No edit trims yet, so settling is enough.
                 var settled = await operations.ReadByProposingAsync(PolicyTable.Key, deadline);
                 if (settled is ReadResult.Unavailable) break;
-                if (((settled as ReadResult.Found)?.Revision ?? 0) != table.Version) continue;
-                return new WriteResult.Committed(table.Version, false);
+                if (settled is ReadResult.Found) continue;
+                return new WriteResult.Committed(0, false);
             }
-            if (table.Version != trimmed && abandoned.IsCancellationRequested) break;
+
+            // The edit that came first may be this client's own correction, after it had given up on this one.
+            var mayBeAbandoned = abandoned.IsCancellationRequested || cluster.Clock.IsPast(firstDeadline);
+            if (!changesNothing && table.Version != trimmed && mayBeAbandoned) return doubt ?? Overtaken;
 
             // A policy that keeps more would bring back revisions that readers have already seen disappear (rule R145).
             if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)

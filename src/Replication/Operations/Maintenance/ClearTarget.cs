@@ -16,7 +16,6 @@ internal static class ClearTarget
     public static Change Raise(OperationId id, long epoch, long now) => Change.Set(
         id, IntegerValue.Of(epoch, Value.Json), Condition.AtMost(epoch - 1), Math.Max(0, now) + LifeInOlderReleases);
 
-    /// <summary>The clear epoch that a chosen entry asks for; 0: none.</summary>
-    public static long Of(Entry? chosen) =>
-        chosen?.Value is { } value && IntegerValue.TryRead(value, out var epoch) ? epoch : 0;
+    /// <summary>The clear epoch that a value of the key asks for; 0: none.</summary>
+    public static long Of(Value? value) => value is not null && IntegerValue.TryRead(value, out var epoch) ? epoch : 0;
 }

@@ -37,7 +37,9 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     /// <summary>Clears the store by moving a majority to the next clear epoch.</summary>
     /// <param name="revisionFloor">Every revision after the clear is above it; 0: not raised.</param>
     /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
-    public async Task<WriteResult> RunAsync(long revisionFloor, long? epoch, Deadline deadline)
+    /// <param name="abandoned">The client has left. That stops the clear only before it is proposed.</param>
+    public async Task<WriteResult> RunAsync(
+        long revisionFloor, long? epoch, Deadline deadline, CancellationToken abandoned = default)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         if (cluster.Replicas.LacksMajority)
@@ -47,8 +49,8 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
             return NoMajority;
         if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
             return new WriteResult.NotApplied($"The store is in epoch {highest.Epoch}, and not yet in {epoch}.");
-        // If the process was paused, its client has given up, and others may have cleared.
-        if (cluster.Clock.IsPast(deadline))
+        // If the process was paused or the request delayed, its client has given up, and others may have cleared.
+        if (cluster.Clock.IsPast(deadline) || abandoned.IsCancellationRequested)
             return new WriteResult.NotApplied("The request was not finished before its deadline.");
 
         // Every try installs this same epoch. A higher one would also delete what was written after the clear (R24).
@@ -71,7 +73,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         {
             var raise = ClearTarget.Raise(cluster.Ids.Next(), epoch, cluster.StoreTime.Median.Earliest);
             var (result, chosen) = await proposer.ProposeAsync(ControlKeys.ClearTarget, raise, deadline);
-            if (ClearTarget.Of(chosen) >= epoch) return null;
+            if (ClearTarget.Of(chosen?.Value) >= epoch) return null;
 
             // Raising the target twice does no harm, so an attempt whose id the key has lost is simply repeated.
             wasSent |= result is WriteResult.Unknown;

@@ -113,6 +113,9 @@ public sealed class KeyProposer : IProposer, IDisposable
     private WriteResult? RefusalOf(ProposerCall call)
     {
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
+
+        // The command may date from before the pause, and its administrator may have undone it since (rule R163).
+        if (call.Change is not null && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
         var needsRoom = call.Change is { IsDelete: false } or { SavedHistory.IsEmpty: false }
             || call.Step is LockStep.Take;
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
