@@ -93,11 +93,19 @@ internal static class StoreErrors
         + "name a folder with more room in TMPDIR.",
         why);
 
-    public static StoreException Moved(string folder, Exception why) => new(
+    public static StoreException Moved(string folder, Exception? why = null) => new(
         $"{folder} was moved away or deleted while the node ran. Put it back and start the node again.", why)
     {
         IsLasting = true, // a start would create an empty store in its place
     };
+
+    public static StoreException FilesMissing(string folder, string what) => Lasting(
+        $"{what} in {folder} was deleted or cut short while the node ran. Put it back and start the node again; "
+        + "otherwise move the folder away, start with an empty one and replace its voter.");
+
+    public static StoreException MarkRewritten(string folder) => new(
+        $"{SyncMark.FileName} in {folder} was deleted or replaced while the node ran. It was written again, and "
+        + "nothing is lost: start the node again.");
 
     /// <summary>Translates an error of RocksDB into a message for the operator.</summary>
     /// <param name="isOpen">Whether the database was open: its folder was there then, and is locked.</param>

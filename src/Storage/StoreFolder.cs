@@ -29,6 +29,9 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>The size of the database's logs, manifest and options: all but its tables and blob files.</summary>
     public long OverheadBytes => SizeOf(file => file.Extension is not (".sst" or ".blob"));
 
+    /// <summary>The size of the database's tables and blob files, including unfinished and obsolete ones.</summary>
+    public long DataBytes => SizeOf(file => file.Extension is ".sst" or ".blob");
+
     /// <summary>The free space and the size of the disk. The size of the store is left 0.</summary>
     /// <exception cref="StoreException">The folder was moved away.</exception>
     public DiskUse MeasureUse()

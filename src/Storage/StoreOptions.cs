@@ -103,7 +103,6 @@ public sealed record StoreOptions
             MemtableBytes = Math.Min(MemtableBytes, logs / 2),
             LogBytes = Math.Min(LogBytes, logs),
             LevelBytes = Math.Min(LevelBytes, WithinQuota(reserve / 4, parts: 4)),
-            HasSpareLog = HasSpareLog && LogBytes <= logs,
         };
     }
 
@@ -120,8 +119,16 @@ public sealed record StoreOptions
     /// </summary>
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
 
-    /// <summary>Whether RocksDB keeps an obsolete write-ahead log file to reuse it.</summary>
-    internal bool HasSpareLog { get; init; } = true;
+    /// <summary>
+    /// Whether RocksDB writes a new log over an obsolete one. Tests turn it on to write logs as releases up to 0.8 did.
+    /// </summary>
+    internal bool HasSpareLog { get; init; }
+
+    /// <summary>
+    /// Whether all readable records of the write-ahead logs are replayed, even after a damaged record or a missing log.
+    /// The result may lack commits in its middle.
+    /// </summary>
+    internal bool ToleratesLogGaps { get => field || IsSalvage; init; }
 
     /// <summary>Whether reads use direct I/O, which bypasses the operating system's page cache.</summary>
     internal bool HasDirectReads { get; init; }

@@ -107,6 +107,53 @@ public sealed class LogTests : IDisposable
         void Put(int size) => store.PutAll(Samples.Keys(10), ++revision, new string('x', size));
     }
 
+    /// <summary>RocksDB takes the zeros for padding, and then finds the log longer than its successor says.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public void The_remains_behind_a_recycled_log_cost_no_commit_and_hide_no_damage(bool isDamaged)
+    {
+        using var crashed = CrashWithTwoLogs(isRecycled: true, out var older);
+        var bytes = File.ReadAllBytes(older);
+        if (isDamaged) bytes.AsSpan(Records(bytes).Last()).Clear();
+        File.WriteAllBytes(older, [.. bytes, .. new byte[500]]);
+        if (isDamaged) Assert.True(IsNoticed(crashed, isRecycled: false));
+        else
+        {
+            Assert.False(IsNoticed(crashed, isRecycled: false));
+            AssertNewest(crashed, isRecycled: false, "the commits of the newer log");
+        }
+    }
+
+    [Fact]
+    public void A_start_on_a_damaged_log_keeps_the_later_commits_for_a_recovery()
+    {
+        using var crashed = CrashWithTwoLogs(isRecycled: false, out var older);
+        var bytes = File.ReadAllBytes(older);
+        bytes[^1] ^= 1;
+        File.WriteAllBytes(older, bytes);
+        for (var start = 0; start < 2; start++)
+        {
+            using var store = Open(crashed, isRecycled: false);
+            Assert.Contains("was synced up to commit", store.Loss, StringComparison.Ordinal);
+        }
+        using var salvage = StoreSalvage.Open(crashed.Path);
+        Assert.Equal(Keys, salvage.Entries().Count(found => found.Value.Revision >= 100));
+    }
+
+    /// <summary>The files of a store whose newest commits are in a second log, before the first is flushed.</summary>
+    private TempFolder CrashWithTwoLogs(bool isRecycled, out string older)
+    {
+        using var store = Open(_folder, isRecycled);
+        store.PutAll(Samples.Keys(Keys), 1, "older");
+        rocksdb_pause_background_work(HandleOf(store.Database));
+        var name = Path.GetFileName(NewestLog(_folder));
+        store.Database.Flush(waits: false);
+        for (var i = 0; i < Keys; i++) store.Put(Samples.Key(i), Samples.Accepted(100 + i, "newest"));
+        var crashed = _folder.Copy();
+        rocksdb_continue_background_work(HandleOf(store.Database));
+        older = Path.Combine(crashed.Database, name);
+        return crashed;
+    }
+
     private void Fill(bool isRecycled)
     {
         using var store = Open(_folder, isRecycled);

@@ -128,7 +128,7 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void Rot_in_a_log_that_is_written_over_an_older_one_is_a_loss()
     {
-        using var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny with { HasSpareLog = true });
         for (var i = 1; i <= 4; i++)
         {
             store.PutAll(Samples.Keys(20), i, "earlier");

@@ -59,7 +59,7 @@ public sealed class RuntimeDamageTests : IDisposable
         Fill();
         var folder = StoreFolder.Lock(_folder.Path);
         var open = StoreOpening.Open(
-            folder, Samples.A, Options, StoreOpening.Inspect(_folder.Path, Options)?.Identity);
+            folder, Samples.A, Options, StoreOpening.Inspect(_folder.Path, Options));
         using var store = new RocksStore(folder, open, Options);
         open.Mark.Dispose();
         Damage.Everywhere(_folder);

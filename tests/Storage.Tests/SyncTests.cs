@@ -58,7 +58,7 @@ public sealed class SyncTests : IDisposable
     [Fact]
     public void A_load_ends_with_its_rows_in_table_files()
     {
-        var options = StoreOptions.Default with { HasSpareLog = false };
+        var options = StoreOptions.Default;
         using var database = new RocksDatabase(_folder.Path, _folder["loaded"], options, readOnly: false);
         using var writer = new StoreWriter(database);
         writer.Load([new StoredRow(Samples.Key(1), Samples.Accepted(1, "v"), 1)]);

@@ -27,6 +27,7 @@ internal sealed class BackgroundWork
     private readonly SharePreparer _sharePreparer;
     private readonly Expirer _expirer;
     private readonly ControlKeySettler _settler;
+    private readonly FileWatch? _files;
     private readonly Eraser _eraser;
     private readonly RowUpkeep _rows;
     private readonly SlotPool _slots;
@@ -63,6 +64,7 @@ internal sealed class BackgroundWork
         };
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
+        if (replica.Store is RocksStore onDisk) _files = new(onDisk, cluster, log, replica.Fail);
         Verifier = new(
             cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null,
             log, stop);
@@ -134,7 +136,7 @@ internal sealed class BackgroundWork
     private Task RunDiskLoopsAsync() => Task.WhenAll(
         _rows.RunAsync(_stop), _expirer.RunAsync(_stop), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask,
         new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
-        _settler.RunAsync(_stop),
+        _settler.RunAsync(_stop), _files?.RunAsync(_stop) ?? Task.CompletedTask,
         new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
 
     /// <summary>

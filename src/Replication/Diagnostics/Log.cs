@@ -132,6 +132,11 @@ internal static partial class Log
     [LoggerMessage(43, LogLevel.Warning, "{Obstacle}")]
     public static partial void AwaitsUpgrade(ILogger log, string obstacle);
 
+    [LoggerMessage(60, LogLevel.Warning,
+        "The write-ahead log of {Node} was deleted or emptied, and has been replaced without a loss. The files "
+        + "store/*.log hold data: exclude the data folder from cleanups and log rotation")]
+    public static partial void LogReplaced(ILogger log, NodeId node);
+
     [LoggerMessage(50, LogLevel.Warning, "{Node} reports many retries: {Problem}. It has refused {Refused} so far")]
     public static partial void ManyRetries(ILogger log, NodeId node, string problem, long refused);
 }

@@ -266,6 +266,7 @@ public sealed class Replica : IDisposable
         _writer.Join();
         _writer.Dispose();
         Snapshots.Dispose();
+        if (!HasFailed) (_store as RocksStore)?.FlushForStop();
         _store.Dispose();
     }
 

@@ -78,7 +78,7 @@ internal static class LogCheck
         }
     }
 
-    private static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
+    public static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
 
     /// <summary>
     /// Finds the offsets of the records at which RocksDB would hang, assuming that the earlier ones are repaired.
@@ -123,7 +123,7 @@ internal static class LogCheck
     /// <summary>
     /// Verifies a record's checksum, which covers type and content, and is stored rotated and with a constant added.
     /// </summary>
-    private static bool HasItsChecksum(ReadOnlySpan<byte> record)
+    public static bool HasItsChecksum(ReadOnlySpan<byte> record)
     {
         var sum = Crc32C.Of(record[TypeAt..]);
         return BinaryPrimitives.ReadUInt32LittleEndian(record) == unchecked(((sum >> 15) | (sum << 17)) + 0xa282ead8);

@@ -254,6 +254,44 @@ internal sealed class RocksDatabase : IDisposable
         ThrowIf(error);
     }
 
+    /// <summary>The path of the write-ahead log that is being written; null if there is no such file.</summary>
+    public string? FindCurrentLog()
+    {
+        using var use = Use();
+        nint error = 0;
+        var file = rocksdb_get_current_wal_file(_database, ref error);
+        if (error != 0)
+        {
+            _ = RocksException.Take(error);
+            return null;
+        }
+        var number = rocksdb_wal_file_log_number(file);
+        rocksdb_wal_file_destroy(file);
+        return Path.Combine(_path, $"{number:d6}.log");
+    }
+
+    /// <summary>Begins a new write-ahead log, and writes all rows of the earlier ones to files.</summary>
+    public void ReplaceLog()
+    {
+        using var use = Use();
+
+        // RocksDB keeps a log that is empty, so something must be written first. No meta row has this name.
+        using var batch = new RocksBatch();
+        batch.Delete(Meta, "-"u8);
+        Write(batch);
+        Flush();
+    }
+
+    /// <summary>Flushes as <see cref="Flush"/> does, but waits only for a limited time.</summary>
+    public void FlushWithin(TimeSpan limit)
+    {
+        if (!SpinWait.SpinUntil(IsFlushed, limit / 2)) return;
+        Flush(waits: false);
+        SpinWait.SpinUntil(IsFlushed, limit / 2);
+
+        bool IsFlushed() => Number("rocksdb.num-immutable-mem-table", Meta) == 0; // every commit writes a meta row
+    }
+
     /// <summary>Lists the SST files of the column family of registers.</summary>
     public List<Table> RegisterTables()
     {

@@ -63,6 +63,16 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_name(nint files, int index);
 
+    /// <summary>Describes the log that is being written. Fails if no file has its name.</summary>
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_get_current_wal_file(nint database, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial ulong rocksdb_wal_file_log_number(nint file);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_wal_file_destroy(nint file);
+
     /// <returns>A C string that the file list owns; do not free it.</returns>
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_column_family_name(nint files, int index);

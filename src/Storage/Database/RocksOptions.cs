@@ -45,11 +45,10 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_create_missing_column_families(handle, 1);
         // All families are flushed together, so that losing the end of the manifest loses the newest commits of all.
         rocksdb_options_set_atomic_flush(handle, 1);
-        rocksdb_options_set_wal_recovery_mode(handle, options.IsSalvage ? SkipDamaged : PointInTime);
-        // Detects a missing write-ahead log when a newer one is present. RocksDB's crash tests (tools/db_crashtest.py)
-        // disable this option, because their stress test does not pass with it yet. They also disable recycled logs,
-        // which lose data if a sequence number is skipped between two writes; this store skips none.
-        rocksdb_options_set_track_and_verify_wals(handle, (byte)(options.IsSalvage ? 0 : 1));
+        rocksdb_options_set_wal_recovery_mode(handle, options.ToleratesLogGaps ? SkipDamaged : PointInTime);
+        // Detects a missing write-ahead log when a newer one is present. The sync mark alone would not, because it only
+        // names the last commit.
+        rocksdb_options_set_track_and_verify_wals(handle, (byte)(options.ToleratesLogGaps ? 0 : 1));
         rocksdb_options_set_paranoid_checks(handle, (byte)(options.IsSalvage ? 0 : 1));
         // There is one writer: nothing is gained by concurrent inserts, or by waiting for others.
         rocksdb_options_set_allow_concurrent_memtable_write(handle, 0);
@@ -63,8 +62,6 @@ internal sealed class RocksOptions : IDisposable
         // Let the operating system read ahead. RocksDB's own read-ahead restarts with each page of a long scan, and
         // does not cover blob files.
         rocksdb_options_set_advise_random_on_open(handle, 0);
-        // A log that is written over an older one has its size and its blocks already, so a sync writes only data. The
-        // spare log takes up to LogBytes, which a small disk or quota has no room for.
         rocksdb_options_set_recycle_log_file_num(handle, options.HasSpareLog ? 1u : 0u);
         // Allocate no space in advance: a nearly full disk needs it for other files.
         rocksdb_options_set_allow_fallocate(handle, 0);

@@ -85,6 +85,9 @@ internal sealed class SyncMark : IDisposable
         RandomAccess.Write(_file, slot, (_writes++ & 1) * SlotDistance);
     }
 
+    /// <summary>Whether this open file is still the mark in the folder.</summary>
+    public bool IsIn(string folder) => FileIdentity.IsAt(_file, Path.Combine(folder, FileName));
+
     public void Sync() => RandomAccess.FlushToDisk(_file);
 
     /// <summary>Writes both copies of the mark, allocates the space for a damage record, and syncs the file.</summary>

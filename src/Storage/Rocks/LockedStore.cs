@@ -11,6 +11,7 @@ public sealed class LockedStore : IDisposable
 {
     private readonly StoreOptions _options;
     private bool _isDatabase;
+    private StoredMeta? _meta;
     private StoreFolder? _folder;
 
     private LockedStore(StoreFolder folder, StoreOptions options)
@@ -66,7 +67,7 @@ public sealed class LockedStore : IDisposable
         var reserve = _options.ReserveOn(disk);
         var ballast = _options.HasBallast ? new Ballast(_folder.Path, reserve / 2) : null;
         ballast?.Adjust(free, surplus: free - reserve);
-        var open = StoreOpening.Open(_folder, node, _options, _isDatabase ? Found?.Identity : null);
+        var open = StoreOpening.Open(_folder, node, _options, _isDatabase ? _meta : null);
         var store = new RocksStore(_folder, open, _options, ballast);
         _folder = null;
         return store;
@@ -101,8 +102,8 @@ public sealed class LockedStore : IDisposable
 
     private void Inspect()
     {
-        (var found, _isDatabase) = Read(_folder!.Path, _options);
-        Found = found is not var (identity, state) ? null : new(identity, state.Configuration)
+        (_meta, _isDatabase) = Read(_folder!.Path, _options);
+        Found = _meta is not var (identity, state) ? null : new(identity, state.Configuration)
         {
             Origin = state.Origin,
             IsUnused = _isDatabase && state is { Configuration: null, Loss: null }

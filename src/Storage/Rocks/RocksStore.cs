@@ -10,6 +10,9 @@ namespace OrleansKv.Storage;
 /// </summary>
 public sealed class RocksStore : IAcceptorStore
 {
+    /// <summary>How long a stop waits for its flush. The log still has every commit if that is too short.</summary>
+    private static readonly TimeSpan LongestLastFlush = TimeSpan.FromSeconds(6);
+
     private readonly StoreFolder _folder;
     private readonly StoreOptions _options;
     private readonly RocksDatabase _database;
@@ -22,6 +25,7 @@ public sealed class RocksStore : IAcceptorStore
     private readonly LiveKeys _keys;
     private readonly DamageRecord _damage;
     private readonly RowWalks _walks;
+    private readonly FileCheck _files;
 
     /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
     /// <remarks>For the thread that commits, as are the next two fields.</remarks>
@@ -38,6 +42,9 @@ public sealed class RocksStore : IAcceptorStore
     private volatile bool _isDisposed;
     private long _leftAtScrub;
 
+    /// <summary>The number of commits since the store was created, including the one in progress.</summary>
+    private long _begunCommits;
+
     /// <summary>
     /// The highest change number of an erased tombstone (<see cref="ErasedUpTo"/>), including the commit in progress.
     /// </summary>
@@ -50,6 +57,8 @@ public sealed class RocksStore : IAcceptorStore
         _database = open.Database;
         _mark = open.Mark;
         _committed = open.State;
+        _begunCommits = open.State.Commits;
+        _files = new(folder, _database);
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
@@ -198,6 +207,8 @@ public sealed class RocksStore : IAcceptorStore
         if (batch.IsEmpty) return;
         try
         {
+            // RocksDB creates files by their paths, so it would put the next log into a folder that replaced its own.
+            _files.ThrowIfMoved();
             var census = Census.Complete(_committed.Census ?? default, _committed.State.Epoch);
             var prepared = _writer.Prepare(_committed, batch, RowForWriter, census);
             _standIns.Clear();
@@ -209,6 +220,7 @@ public sealed class RocksStore : IAcceptorStore
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
+            Volatile.Write(ref _begunCommits, prepared.State.Commits);
             _writer.Write(prepared);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
             // Only after the sync: a mark that is ahead of the database would look like data loss after a crash.
@@ -344,6 +356,58 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
+    /// Checks that the store's files are still in its folder, and replaces a lost write-ahead log, whose commits are
+    /// all in memory. For one thread at a time, beside the commits.
+    /// </summary>
+    /// <returns>Whether the log had to be replaced.</returns>
+    /// <exception cref="StoreException">Other files are gone, and the store accepts no more commits.</exception>
+    public bool CheckFiles()
+    {
+        if (_isBroken || Loss is not null) return false;
+        try
+        {
+            _files.ThrowIfIncomplete();
+            var hasLostLog = _files.HasLostLog(_committed.Commits, () => Volatile.Read(ref _begunCommits));
+            if (hasLostLog) _database.ReplaceLog();
+            if (_mark.IsIn(_folder.Path)) return hasLostLog;
+
+            // Without a mark, the next start would take the vote from a disk that has lost nothing.
+            var last = _committed;
+            using (var mark = SyncMark.Open(_folder.Path, Identity.DiskId)) mark.Begin(last.Commits, last.LastChange);
+            throw StoreErrors.MarkRewritten(_folder.Path);
+        }
+        catch (StoreException e)
+        {
+            _isBroken = true;
+            if (e.IsDamage) throw _damage.Recorded(e);
+            throw;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // a lack of file descriptors, for example, says nothing about the files
+        }
+    }
+
+    /// <summary>
+    /// Writes the rows of the write-ahead log to files, so that a stopped store does not depend on a file that looks
+    /// like a disposable log. Called after the last commit; a failure leaves the log as it is.
+    /// </summary>
+    public void FlushForStop()
+    {
+        if (_isDisposed || _isBroken || Loss is not null) return;
+        try
+        {
+            CheckFiles(); // a flush must not write into a folder that was exchanged
+            if (Room < DiskRoom.Exhausted) _database.FlushWithin(LongestLastFlush);
+            _mark.Sync();
+        }
+        catch (IOException)
+        {
+            // The next start replays the log, or says what is wrong.
+        }
+    }
+
+    /// <summary>
     /// Closes the store after the reads in progress have ended. Everything committed is already on disk.
     /// </summary>
     public void Dispose()
@@ -358,6 +422,7 @@ public sealed class RocksStore : IAcceptorStore
         _writer.Dispose();
         _database.Dispose();
         _mark.Dispose();
+        _files.Dispose();
         _folder.Dispose();
     }
 

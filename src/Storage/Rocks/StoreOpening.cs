@@ -8,14 +8,15 @@ internal static class StoreOpening
 {
     /// <summary>Opens the folder's database for writing, after creating or converting it if necessary.</summary>
     /// <param name="found">
-    /// The identity of the existing database, already checked to be this node's; null if there is none.
+    /// The metadata of the existing database, already checked to be this node's; null if there is none.
     /// </param>
-    public static OpenStore Open(StoreFolder folder, NodeId node, StoreOptions options, StoreIdentity? found)
+    public static OpenStore Open(StoreFolder folder, NodeId node, StoreOptions options, StoredMeta? found)
     {
         if (found is not null)
         {
             StoreBarrier.Repair(folder.Path);
-            LegacyStore.DeleteRemains(folder.Path, found.DiskId);
+            LegacyStore.DeleteRemains(folder.Path, found.Identity.DiskId);
+            options = PrepareLogs(folder.Path, options, found);
         }
         else if (LegacyStore.IsPresent(folder.Path))
         {
@@ -34,8 +35,70 @@ internal static class StoreOpening
     {
         var path = StoreFolder.DatabaseIn(folder);
         if (!Directory.Exists(path)) return null;
-        using var database = new RocksDatabase(folder, path, options, readOnly: true);
-        return Load(database, folder);
+        var hasNoLog = HasNoLog(folder);
+        using var database =
+            new RocksDatabase(folder, path, options with { ToleratesLogGaps = hasNoLog }, readOnly: true);
+        var found = Load(database, folder);
+
+        // A clean stop leaves an empty log. The store does without it only if the mark shows that it held no commit.
+        if (hasNoLog && MarkOf(folder, found)?.Commits != found.State.Commits)
+            throw StoreErrors.Damaged(folder, "its write-ahead logs, store/*.log, are missing");
+        return found;
+    }
+
+    /// <summary>
+    /// Readies the write-ahead logs for the writable open, which deletes them whether or not it has replayed them.
+    /// </summary>
+    /// <returns>The options for that open.</returns>
+    private static StoreOptions PrepareLogs(string folder, StoreOptions options, StoredMeta found)
+    {
+        var path = StoreFolder.DatabaseIn(folder);
+        var tolerant = options with { ToleratesLogGaps = true };
+        try
+        {
+            if (HasNoLog(folder)) new RocksDatabase(folder, path, tolerant, readOnly: false).Dispose(); // begins a log
+            else if (RecycledLogs.CutRemains(path)) found = Inspect(folder, options)!;
+            if (LossOf(MarkOf(folder, found), found.State) is not { } loss) return options;
+
+            // The logs may have commits behind a gap, which a recovery needs. Replaying them would hide the gap from
+            // the mark, so the disk must first have lost its vote for good.
+            using var mark = SyncMark.Open(folder, found.Identity.DiskId);
+            if (mark.Loss is null) mark.Lose(loss);
+            return tolerant;
+        }
+        catch (Exception e) when (e is (IOException and not StoreException) or UnauthorizedAccessException)
+        {
+            throw StoreErrors.NotWritable(folder, e);
+        }
+    }
+
+    private static bool HasNoLog(string folder)
+    {
+        try
+        {
+            return !LogCheck.LogsIn(StoreFolder.DatabaseIn(folder)).Any();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw StoreErrors.Rocks(folder, e);
+        }
+    }
+
+    /// <returns>Null if the mark is missing or damaged.</returns>
+    private static SyncMarkState? MarkOf(string folder, StoredMeta found)
+    {
+        try
+        {
+            return SyncMark.Peek(folder, found.Identity.DiskId).Found;
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw StoreErrors.NotWritable(folder, e);
+        }
     }
 
     /// <summary>

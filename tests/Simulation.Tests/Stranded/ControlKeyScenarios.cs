@@ -88,8 +88,8 @@ internal static class ControlKeyScenarios
     {
         stage.Ask('A', ClearAsync);
         stage.Pass(15_000);
-        var target = stage.World.Chosen(ControlKeys.ClearTarget)!;
-        Expect(true, target.IsOverdue(stage.World.EarliestClock), "the target is kept, and overdue");
+        var target = stage.World.Chosen(ControlKeys.ClearTarget);
+        Expect(true, target?.IsOverdue(stage.World.EarliestClock), "the target is kept, and overdue");
     }
 
     private static void ARestartFinishesAClearFirst(Stage stage)

@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
-namespace OrleansKv.Cli.Shell;
+namespace OrleansKv;
 
 /// <summary>Tells whether two descriptors or paths lead to the same file, pipe or socket.</summary>
-internal static class FileIdentity
+public static class FileIdentity
 {
     /// <summary>
     /// The leading bytes of <c>struct stat</c> that identify a file. Its layout varies, but always begins with device
@@ -13,6 +14,10 @@ internal static class FileIdentity
     private const int IdentityBytes = 16;
 
     private const int StatBytes = 512;
+
+    /// <summary>Whether an open file is still at its path. On Windows, any file at that path counts.</summary>
+    public static bool IsAt(SafeFileHandle file, string path) =>
+        OperatingSystem.IsWindows() ? File.Exists(path) : AreSame(path, (int)file.DangerousGetHandle());
 
     /// <param name="path">The path to compare; null for standard output.</param>
     /// <returns>False on Windows, where it is not determined.</returns>

@@ -1,0 +1,31 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Has the store check its files every two seconds, so that the node does not acknowledge writes into deleted ones.
+/// </summary>
+internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogger log, Action<Exception> fail)
+{
+    private const int PauseMilliseconds = 2000;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            try
+            {
+                if (store.CheckFiles()) Log.LogReplaced(log, cluster.Self);
+            }
+            catch (StoreException e)
+            {
+                fail(e);
+                return;
+            }
+            await cluster.Clock.PauseAsync(PauseMilliseconds, cancellation);
+        }
+    }
+}

@@ -1,0 +1,147 @@
+namespace OrleansKv.Storage.Tests;
+
+/// <summary>Files of a store that cleanups and rotations of log files remove, while it runs and after a stop.</summary>
+public sealed class FileCheckTests : IDisposable
+{
+    private const int Keys = 10;
+
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [UnixFact]
+    public void A_lost_log_is_replaced_without_a_loss()
+    {
+        Action<string>[] losses = [File.Delete, log => File.WriteAllBytes(log, []), Rotate];
+        using var store = Open(_folder);
+        var revision = 0;
+        foreach (var lose in losses)
+            foreach (var writesMeanwhile in new[] { false, true })
+            {
+                store.PutAll(Samples.Keys(Keys), ++revision, "before");
+                Assert.False(store.CheckFiles());
+                lose(Logs().Max()!);
+                if (writesMeanwhile) store.PutAll(Samples.Keys(Keys), ++revision, "meanwhile");
+                Assert.True(store.CheckFiles());
+                using var crashed = _folder.Copy();
+                AssertWhole(crashed, revision);
+            }
+    }
+
+    [UnixFact]
+    public void An_empty_log_is_replaced_too()
+    {
+        using var store = Open(_folder);
+        store.Flush();
+        File.Delete(Logs().Max()!);
+        Assert.True(store.CheckFiles());
+        Assert.False(store.CheckFiles());
+        Rotate(Logs().Max()!);
+        store.PutAll(Samples.Keys(Keys), 1, "into the rotated file");
+        Assert.True(store.CheckFiles());
+        using var crashed = _folder.Copy();
+        AssertWhole(crashed, 1);
+    }
+
+    [UnixFact]
+    public void A_clean_stop_needs_no_log()
+    {
+        for (var revision = 1; revision <= 2; revision++)
+        {
+            using (var store = Open(_folder))
+            {
+                store.PutAll(Samples.Keys(Keys), revision, "value");
+                if (revision == 2) Array.ForEach(Logs(), File.Delete);
+                store.FlushForStop();
+            }
+            Array.ForEach(Logs(), File.Delete);
+            AssertWhole(_folder, revision);
+        }
+    }
+
+    [Fact]
+    public void A_store_that_has_lost_a_log_with_commits_is_refused_unchanged()
+    {
+        using (var store = Open(_folder)) store.PutAll(Samples.Keys(Keys), 1, "value");
+        Array.ForEach(Logs(), File.Delete);
+        var before = _folder.Content();
+        Assert.True(Assert.Throws<StoreException>(() => Open(_folder)).IsDamage);
+        Assert.Equal(before, _folder.Content());
+    }
+
+    [UnixFact]
+    public void Any_other_missing_file_stops_the_store_and_costs_no_vote_once_it_is_back()
+    {
+        foreach (var pattern in new[] { "*.sst", "*.blob", "MANIFEST-*", "CURRENT" })
+        {
+            using var folder = new TempFolder();
+            using (var store = Open(folder))
+            {
+                store.PutAll(Samples.Keys(Keys), 1, new string('x', 500));
+                store.Flush();
+                var file = Directory.GetFiles(folder.Database, pattern).Max()!;
+                File.Move(file, folder["away"]);
+                AssertStops(store, pattern);
+                File.Move(folder["away"], file);
+            }
+            AssertWhole(folder, 1);
+        }
+    }
+
+    [UnixFact]
+    public void A_database_that_was_exchanged_for_its_copy_stops_the_store()
+    {
+        using var store = Open(_folder);
+        using var copy = _folder.Copy();
+        Directory.Move(_folder.Database, _folder["away"]);
+        Directory.Move(copy.Database, _folder.Database);
+        AssertStops(store, "was moved away");
+    }
+
+    [UnixFact]
+    public void A_deleted_mark_is_written_again()
+    {
+        using (var store = Open(_folder))
+        {
+            store.PutAll(Samples.Keys(Keys), 1, "value");
+            File.Delete(_folder.Mark);
+            AssertStops(store, "nothing is lost");
+        }
+        AssertWhole(_folder, 1);
+    }
+
+    [Fact, Tier(2)]
+    public async Task Flushes_and_compactions_cause_no_false_alarm()
+    {
+        using var store = Open(_folder);
+        var writing = Task.Run(() =>
+        {
+            for (var i = 1; i <= 1000; i++) store.PutAll(Samples.Keys(Keys), i, new string('x', 1000));
+        });
+        while (!writing.IsCompleted) Assert.False(store.CheckFiles());
+        await writing;
+    }
+
+    private static void Rotate(string log)
+    {
+        File.Move(log, log + ".1");
+        File.WriteAllBytes(log, []);
+    }
+
+    private static void AssertStops(RocksStore store, string why)
+    {
+        Assert.Contains(why, Assert.Throws<StoreException>(() => store.CheckFiles()).Message, StringComparison.Ordinal);
+        Assert.Throws<StoreException>(() => store.PutAll(Samples.Keys(Keys), 99, "refused"));
+    }
+
+    private static void AssertWhole(TempFolder folder, long revision)
+    {
+        using var store = Open(folder);
+        Assert.Null(store.Loss);
+        Assert.All(Samples.Keys(Keys), key => Assert.Equal(revision, store.Read(key)?.Entry?.Revision));
+    }
+
+    private static RocksStore Open(TempFolder folder) => RocksStore.Open(folder.Path, Samples.A, Samples.Tiny);
+
+    private string[] Logs() => Directory.GetFiles(_folder.Database, "*.log");
+}
