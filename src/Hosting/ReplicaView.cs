@@ -21,7 +21,7 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
     private readonly long _start = engine.Time.GetTimestamp();
     private volatile MemoryReading? _memory;
 
-    public bool IsReady => host.IsReady;
+    public virtual bool IsReady => host.IsReady;
 
     public virtual ClusterStatus Status => host.Status with
     {

@@ -11,7 +11,7 @@ namespace OrleansKv.Replication;
 /// <summary>Answers the hellos and requests of peers, by passing each to the responsible part of this node.</summary>
 internal sealed class LocalNode(
     Voters voters, Replica replica, NodeOperations operations, OpenExecutions executions, ReplicaHealth health,
-    BackgroundWork background, VoterChanges changes, NumberRange range)
+    BackgroundWork background, VoterChanges changes, ArrivalCheck arrival, NumberRange range)
     : ILocalNode
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");
@@ -39,7 +39,12 @@ internal sealed class LocalNode(
 
     public bool IsOfCluster(NodeId node) => voters.IsOfCluster(node);
 
-    public NodeId? Saw(FrameStamp stamp) => voters.Saw(stamp);
+    public NodeId? Saw(FrameStamp stamp)
+    {
+        var sender = voters.Saw(stamp);
+        if (sender is { } peer) arrival.NoteFrameFrom(peer);
+        return sender;
+    }
 
     /// <summary>Answers a consensus request. A read of a key in memory is answered on the calling thread.</summary>
     public void Answer(PeerRequest.Protocol request, IReplyReceiver receiver)

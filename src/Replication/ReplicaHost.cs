@@ -86,8 +86,9 @@ public sealed class ReplicaHost : IAsyncDisposable
             options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, log, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
+        Arrival = new(Cluster);
         Local = new(
-            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes,
+            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes, Arrival,
             new(options.Node, time, log));
         _machine = machine;
         _server = machine.Server(Local, logs);
@@ -112,6 +113,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     public LocalProposers Proposers { get; }
 
     public SystemKeys SystemKeys { get; }
+
+    public ArrivalCheck Arrival { get; }
 
     public WatchHub Watches { get; }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Silo;
 
@@ -30,6 +31,19 @@ internal static class AdvertisedAddress
             .ThenByDescending(address => IPAddress.IsLoopback(address) == wantsLoopback)
             .ThenByDescending(address => address.AddressFamily == source?.AddressFamily)
             .First();
+    }
+
+    /// <summary>
+    /// Removes the addresses that .NET has added to an answer of DNS. For the machine's own host name, it appends those
+    /// of all interfaces. Behind NAT one of them reaches the other nodes, but they cannot connect to it.
+    /// </summary>
+    public static IPAddress[] WithoutPrivateOnes(string host, IPAddress[] found, Machine machine)
+    {
+        if (!host.Equals(machine.Name, StringComparison.OrdinalIgnoreCase)) return found;
+        return [.. found.Where((address, index) => IsTranslated(address) || !found.Take(index).Any(
+            earlier => IsTranslated(earlier) && earlier.AddressFamily == address.AddressFamily))];
+
+        bool IsTranslated(IPAddress address) => !IPAddress.IsLoopback(address) && !machine.Addresses.Contains(address);
     }
 
     private static async Task<IPAddress?> SourceToAsync(DnsEndPoint other, CancellationToken cancellation)

@@ -14,12 +14,23 @@ internal sealed class NodeView(
     ReplicaHost host, SiloRunner runner, StoreEngine engine, NodeBackups backups, RefusedCommands? refused = null,
     ClusterFileMonitor? file = null) : ReplicaView(host, engine, backups)
 {
+    private readonly ArrivalCheck _arrival = host.Arrival;
+
+    public override bool IsReady => base.IsReady && _arrival.FindAwaited().IsEmpty;
+
     public override ClusterStatus Status
     {
         get
         {
             var replica = runner.AddTo(base.Status).OrProblem(ProblemCodes.SiloRefused, runner.Problem)
                 .OrProblem(ProblemCodes.MembershipUnavailable, runner.DatabaseProblem);
+            if (replica.Ready && _arrival.FindAwaited() is { IsEmpty: false } awaited)
+                replica = replica with
+                {
+                    Ready = false,
+                    Problem = $"{replica.Node} waits until it is reached by {awaited}, whose DNS may be outdated",
+                    ProblemCode = ProblemCodes.NotReached,
+                };
             return replica with
             {
                 Silo = Name(runner.State),

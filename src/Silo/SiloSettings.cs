@@ -53,6 +53,7 @@ internal sealed record SiloSettings(
         var advertised = new ListenAddress("silo", Address);
         if (advertised.IsFixed) return advertised.EndPoint;
         var found = await HostNames.System.ResolveCurrentAsync(advertised.Host, cancellation);
+        found = AdvertisedAddress.WithoutPrivateOnes(advertised.Host, found, Machine.Current());
         return new(await AdvertisedAddress.ChooseAsync(found, OtherNodes, cancellation), advertised.Port);
     }
 

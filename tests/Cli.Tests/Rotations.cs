@@ -122,10 +122,27 @@ public sealed class Rotations : IAsyncLifetime
         Assert.Contains("'starred', the star is part of the keys", await AsAdminAsync("token list"));
     }
 
-    /// <returns>The issuing CA, which clients trust without its root.</returns>
-    private CompanyCa ReplaceAuthority(string name)
+    [Fact]
+    public async Task A_client_trusts_only_the_listed_CAs_of_a_root_so_a_rotation_lists_the_old_one_too()
     {
-        var issuing = new CompanyCa($"{name} issuing", new($"{name} root"));
+        var root = new CompanyCa("Root");
+        var old = ReplaceAuthority("Old", root);
+        var next = new CompanyCa("Next", root);
+        await File.WriteAllTextAsync(_folder["ca.crt"], root.Pem);
+        using var client = Connect();
+        Assert.Equal(1, await client.IncrementAsync("n"));
+
+        await File.WriteAllTextAsync(_folder["ca.crt"], next.Pem + root.Pem);
+        var waiting = client.IncrementAsync("n");
+        await Poll.UntilAsync("the client says why", () => _log.Lines.Any(line => line.Contains("not among the")));
+        await File.WriteAllTextAsync(_folder["ca.crt"], next.Pem + root.Pem + old.Pem);
+        Assert.Equal(2, await waiting);
+    }
+
+    /// <returns>The issuing CA, which clients trust without its root.</returns>
+    private CompanyCa ReplaceAuthority(string name, CompanyCa? root = null)
+    {
+        var issuing = new CompanyCa($"{name} issuing", root ?? new($"{name} root"));
         issuing.Issue(_folder["A"], "A.prod.orleanskv");
         _presented = CertificateFile.Read(_folder["A.crt"]).WithKey(CertificateFile.Read(_folder["A.key"]))
             .ToContext(SslCertificateTrust.CreateForX509Collection([issuing.Certificate]));

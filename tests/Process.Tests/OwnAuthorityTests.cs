@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -74,6 +75,23 @@ public sealed class OwnAuthorityTests(ITestOutputHelper output) : IAsyncLifetime
 
         Assert.NotNull(ContextOf("A"));
         Assert.Contains("is not among the issuing CAs", Assert.ThrowsAny<IOException>(() => ContextOf("B")).Message);
+    }
+
+    [Fact]
+    public async Task An_issuing_CA_narrows_the_trust_from_two_levels_below_its_root()
+    {
+        var policy = new CompanyCa("Policy", _root);
+        var listed = new CompanyCa("Listed", policy);
+        await File.WriteAllTextAsync(this["ca.crt"], _root.Pem + listed.Pem);
+        listed.Issue(this["A"], "A.prod.orleanskv");
+        var own = ClusterCertificates.OfNode(Folder, "prod", NodeId.Parse("A"));
+        foreach (var issuer in new CompanyCa[] { new("Sibling", policy), new("Uncle", _root), listed })
+        {
+            issuer.Issue(this["B"], "B.prod.orleanskv");
+            using var presented = new X509Chain();
+            presented.ChainPolicy.ExtraStore.ImportFromPemFile(this["B.crt"]);
+            Assert.Equal(issuer == listed, own.OwnerOf(presented.ChainPolicy.ExtraStore[0], presented) is not null);
+        }
     }
 
     [ProgramFact("openssl")]

@@ -17,15 +17,15 @@ public sealed class BrokenStoreTests : IDisposable
         var committed = 0;
         using (var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny))
         {
-            // Where the next file is to be created there is no folder any more.
-            var moved = _folder.Database + ".moved";
-            Directory.Move(_folder.Database, moved);
+            // A folder has the name of the next log, whatever its number.
+            var obstacles = Enumerable.Range(1, 99).Select(number => Path.Combine(_folder.Database, $"{number:d6}.log"))
+                .Where(log => !File.Exists(log)).Select(Directory.CreateDirectory).ToList();
             var failed = Assert.Throws<StoreException>(() =>
             {
                 for (; committed < 10_000; committed++) store.Put(Samples.Key(committed), Large(committed));
             });
             Assert.DoesNotContain('\n', failed.Message);
-            Directory.Move(moved, _folder.Database);
+            obstacles.ForEach(folder => folder.Delete());
             // It can be written again, but it is unknown what was synced.
             var later = Assert.Throws<StoreException>(
                 () => store.Put(Samples.Key(3), Samples.Accepted(3, "later")));

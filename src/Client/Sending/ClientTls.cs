@@ -52,14 +52,14 @@ internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
     private string? ProblemOf(
         Uri node, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection authorities)
     {
-        if (errors == SslPolicyErrors.None) return null;
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
             return $"its certificate is not for '{node.Host}' ({errors}): use another name of the node, or add this "
                 + "one with 'kv certs renew --host'";
-        if (errors != SslPolicyErrors.RemoteCertificateChainErrors
-            || chain is not { ChainElements.Count: > 0, ChainStatus.Length: > 0 })
+        var isExplained = errors == SslPolicyErrors.None
+            || (errors == SslPolicyErrors.RemoteCertificateChainErrors && chain?.ChainStatus.Length > 0);
+        if (!isExplained || chain is not { ChainElements.Count: > 0 })
             return $"its certificate cannot be verified ({errors})";
-        // .NET insists on a root, but the file may hold an intermediate CA.
+        // .NET insists on a root and trusts all CAs below it, but the file may name the issuing CAs.
         if (new CertificateChain(chain, authorities).Problem is not { } problem) return null;
         return $"its certificate is refused: {problem}. {_authorities.Problem ?? $"The CA file is {caFile}"}";
     }

@@ -20,6 +20,8 @@ internal sealed class CertificateChain
         IsExpired = built.ChainPolicy.VerificationTime > Expiry.Time;
         IsEarly = built.ChainPolicy.VerificationTime < ValidFrom;
         Problem = ProblemOf(built, authorities);
+        if (Problem is null && BypassesListedIssuers(authorities, built.ChainPolicy.ExtraStore))
+            Problem = $"its issuer '{_links[0].Issuer}' is not among the issuing CAs in the CA file";
     }
 
     private CertificateChain(X509Certificate2 certificate, string problem)
@@ -72,10 +74,7 @@ internal sealed class CertificateChain
         {
             var isExplained = chain.Build(certificate) || chain.ChainStatus.Length > 0;
             if (!isExplained || chain.ChainElements.Count == 0) return new(certificate, "it cannot be verified");
-            var built = new CertificateChain(chain, authorities);
-            return built.Problem is null && built.BypassesListedIssuers(authorities)
-                ? new(certificate, $"its issuer '{certificate.Issuer}' is not among the issuing CAs in the CA file")
-                : built;
+            return new(chain, authorities);
         }
         catch (CryptographicException e)
         {
@@ -87,13 +86,20 @@ internal sealed class CertificateChain
     /// Whether the chain reaches a trusted CA through another intermediate than those that the CA file lists below it.
     /// A file with a company's root and one issuing CA must not admit every other CA of that company to the cluster.
     /// </summary>
-    private bool BypassesListedIssuers(X509Certificate2Collection authorities)
+    /// <param name="known">Other CAs that may link a listed one to its root. They can only cause a refusal.</param>
+    private bool BypassesListedIssuers(X509Certificate2Collection authorities, X509Certificate2Collection known)
     {
         // Keys are compared, because a CA that was extended has two certificates.
         var anchor = Issuers.FirstOrDefault(issuer => authorities.Any(
             trusted => trusted.GetPublicKey().AsSpan().SequenceEqual(issuer.GetPublicKey())));
         if (anchor is null || ReferenceEquals(anchor, _links[1])) return false;
-        return authorities.Any(trusted => trusted.Issuer == anchor.Subject && trusted.Subject != anchor.Subject);
+
+        // The listed CA may be several levels down, as below a root and its policy CA.
+        HashSet<string> below = [anchor.Subject];
+        while (Issuers.Concat(known).FirstOrDefault(ca => below.Contains(ca.Issuer) && !below.Contains(ca.Subject))
+            is { } next)
+            below.Add(next.Subject);
+        return authorities.Any(trusted => below.Contains(trusted.Issuer) && trusted.Subject != anchor.Subject);
     }
 
     private string? ProblemOf(X509Chain built, X509Certificate2Collection authorities)

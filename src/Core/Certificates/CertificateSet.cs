@@ -23,6 +23,7 @@ internal sealed class CertificateSet
             throw new IOException(
                 $"The certificate in {files[1].Path} is not that of {owner} in cluster '{owner.Cluster}': its subject "
                 + $"alternative names must have the DNS name {owner.DnsName}, and that of no other node or client.");
+        Issuers = [.. chain.Issuers];
         Expiry = chain.Expiry;
         // The handshake names our CAs, so that browsers do not offer unrelated certificates. Windows cannot do that.
         var trust = SslCertificateTrust.CreateForX509Collection(
@@ -31,6 +32,9 @@ internal sealed class CertificateSet
     }
 
     public X509Certificate2Collection Authorities { get; }
+
+    /// <summary>The CAs above the certificate of this process.</summary>
+    public IReadOnlyList<X509Certificate2> Issuers { get; }
 
     /// <summary>The certificate of this process, with its private key.</summary>
     public X509Certificate2 Own => Context.TargetCertificate;

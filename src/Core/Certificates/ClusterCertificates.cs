@@ -84,6 +84,7 @@ public sealed class ClusterCertificates
         var certificate = remote as X509Certificate2 ?? new(remote);
         List<X509Certificate2> intermediates = [.. handshake?.ChainPolicy.ExtraStore ?? []];
         lock (_intermediates) intermediates.AddRange(_intermediates.Values.Reverse());
+        intermediates.AddRange(_current.Issuers); // they show below which root a listed CA is
         var chain = CertificateChain.Of(certificate, intermediates, _current.Authorities);
         if (chain.Problem is not null || CertificateOwner.In(certificate, _owner.Cluster) is not { } owner) return null;
         foreach (var intermediate in chain.Intermediates) Remember(intermediate);

@@ -12,6 +12,7 @@ internal static class ProblemCodes
     public const string NotFormed = "not-formed";
     public const string NoMajority = "no-majority";
     public const string DiskUnconfirmed = "disk-unconfirmed";
+    public const string NotReached = "not-reached";
     public const string OlderNodes = "older-nodes";
     public const string Stopping = "stopping";
     public const string DiskHangs = "disk-hangs";
