@@ -91,7 +91,7 @@ spec:
           resources:
             requests:
               cpu: 500m
-              memory: 512Mi
+              memory: 1536Mi
             limits:
               memory: 1536Mi
           securityContext:

@@ -63,6 +63,8 @@ internal sealed class HostedNode : IAsyncDisposable
     {
         if (setup.Hosts is not null) setup.Options.Self.HttpListener.EnsureFree();
         setup.Options.Self.PeerListener.EnsureFree();
+        if (MemoryLimit.HeapBytes < MemoryLimit.NeededHeapBytes)
+            Log.LittleMemory(setup.Log, setup.Options.Node, MemoryLimit.HeapBytes >> 20);
         var (disk, noVote) = await openDisk();
         return new(setup, disk, noVote);
     }

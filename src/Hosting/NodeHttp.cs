@@ -43,8 +43,9 @@ internal sealed class NodeHttp : IAsyncDisposable
         var (limits, clients) = (engine.Options, OpenFiles.Current.Clients);
         var watchers = WatchersWithin(clients);
         // The default is generous. While all watches fit, falling short of it only closes idle connections sooner.
-        var isEnough = limits.MaxConnections == LimitOptions.DefaultConnections
-            && watchers >= Math.Max(limits.MaxWatchers, Limits.DefaultWatchers);
+        var defaults = new LimitOptions();
+        var isEnough = limits.MaxConnections == defaults.MaxConnections
+            && watchers >= Math.Max(limits.MaxWatchers, defaults.MaxWatchers);
         if (clients < limits.MaxConnections && !isEnough)
             Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
         _open = ConnectionLimit.Within(limits.MaxConnections, clients);

@@ -140,7 +140,7 @@ public sealed class Admission : IDisposable
     /// </summary>
     public bool IsScarce(bool isListing) =>
         Bytes > _limits.MaxRequestBytes / 2
-        || (isListing && Listings.Running > EngineLimits.ParallelLists / 2);
+        || (isListing && Listings.Running > EngineLimits.ParallelLists * MemoryLimit.Share / 2);
 
     /// <summary>
     /// How long a client may take to receive the next <see cref="EngineLimits.SentAtATime"/> bytes of a response.

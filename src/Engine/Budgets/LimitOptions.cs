@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// The configurable limits on client requests: "limits" in the cluster file. They cannot exceed the key and value sizes
 /// of the storage format (<see cref="Limits"/>).
 /// </summary>
-/// <remarks>docs/http.md has them as a table.</remarks>
+/// <remarks>docs/http.md has them as a table. Defaults that cost memory follow <see cref="MemoryLimit"/>.</remarks>
 public sealed class LimitOptions
 {
     /// <summary>
@@ -16,6 +16,9 @@ public sealed class LimitOptions
     public const int DefaultConnections = 25_000;
 
     private const string Section = "limits";
+    private const long FullRequestBytes = 128 * 1024 * 1024;
+
+    private long? _maxRequestBytes;
 
     /// <summary>
     /// The maximum key length, in bytes of UTF-8. Every consensus message about a key includes the key.
@@ -66,7 +69,7 @@ public sealed class LimitOptions
     /// connection replaces the one that has been idle longest.
     /// </summary>
     [OptionRange(1, 1_000_000, "connections")]
-    public int MaxConnections { get; set; } = DefaultConnections;
+    public int MaxConnections { get; set; } = (int)(DefaultConnections * MemoryLimit.Share);
 
     /// <summary>
     /// The maximum number of requests in progress, excluding watches. Further requests get a 503, unless their client
@@ -80,7 +83,7 @@ public sealed class LimitOptions
     /// beyond it get a 503.
     /// </summary>
     [OptionRange(4 * 1024 * 1024, 16L * 1024 * 1024 * 1024, "bytes")]
-    public long MaxRequestBytes { get; set; } = 128 * 1024 * 1024;
+    public long MaxRequestBytes { get => _maxRequestBytes ?? DefaultRequestBytes(); set => _maxRequestBytes = value; }
 
     /// <summary>
     /// The rate limit and burst size for one client address; further requests get a 429. The default, 0, means no
@@ -92,14 +95,14 @@ public sealed class LimitOptions
     /// <summary>The maximum number of open watches, each of which keeps a buffer. Further watches get a 503.</summary>
     /// <remarks>Enforced by the store, because it applies to watches over HTTP and over Orleans together.</remarks>
     [OptionRange(1, 100_000, "watchers")]
-    public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
+    public int MaxWatchers { get; set; } = (int)(Limits.DefaultWatchers * MemoryLimit.Share);
 
     /// <summary>
     /// The memory budget, in bytes, for large values being sent to watchers, including copies. As many bytes again may
     /// be queued; beyond that, watches are closed and their clients resume them.
     /// </summary>
     [OptionRange(4 * 1024 * 1024, 16L * 1024 * 1024 * 1024, "bytes")]
-    public long MaxWatchBytes { get; set; } = 64 * 1024 * 1024;
+    public long MaxWatchBytes { get; set; } = (long)(64 * 1024 * 1024 * MemoryLimit.Share);
 
     /// <returns>The limit that is out of range and what to do about it; null if all limits are valid.</returns>
     public string? Problem()
@@ -111,6 +114,11 @@ public sealed class LimitOptions
         var name = Section.Length + 1;
         return failure[..name] + char.ToLowerInvariant(failure[name]) + failure[(name + 1)..];
     }
+
+    /// <summary>Scales the budget of requests, but not so far that the largest batch could never be admitted.</summary>
+    private long DefaultRequestBytes() => Math.Clamp(
+        Reservation.Copies * ((long)MaxBatchBytes + MaxBatchAnswerBytes), (long)(FullRequestBytes * MemoryLimit.Share),
+        FullRequestBytes);
 }
 
 /// <summary>Validates the ranges of <see cref="LimitOptions"/>. The code is generated from their attributes.</summary>

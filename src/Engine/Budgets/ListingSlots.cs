@@ -24,7 +24,7 @@ internal sealed class ListingSlots(TimeProvider clock)
         Waiter waiter;
         lock (_gate)
         {
-            if (_running < EngineLimits.ParallelLists)
+            if (_running < EngineLimits.ParallelLists * MemoryLimit.Share)
             {
                 _running++;
                 return true;

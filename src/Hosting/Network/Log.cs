@@ -71,4 +71,9 @@ internal static partial class Log
     [LoggerMessage(138, LogLevel.Warning,
         "The backup {File} is dated in the future, but is not the newest: a clock was wrong. Delete or rename it")]
     public static partial void BackupAhead(ILogger log, string file);
+
+    [LoggerMessage(70, LogLevel.Warning,
+        "{Node} has a heap of only {HeapMiB} MiB, and may run out of memory under load: give it a limit of at least"
+        + " 512 MiB, of which .NET uses three quarters")]
+    public static partial void LittleMemory(ILogger log, NodeId node, long heapMiB);
 }

@@ -30,7 +30,8 @@ internal sealed class ScriptCache
         {
             if (_known.ContainsKey(digest)) return script;
             (_known[digest], _bytes) = (_byUse.AddLast(script), _bytes + script.Bytes);
-            while (_known.Count > RedisLimits.Scripts || _bytes > RedisLimits.CachedScriptBytes) Evict();
+            while (_known.Count > RedisLimits.Scripts || _bytes > RedisLimits.CachedScriptBytes * MemoryLimit.Share)
+                Evict();
         }
         return script;
     }

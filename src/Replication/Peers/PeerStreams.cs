@@ -48,7 +48,7 @@ internal sealed class SendBudget
 {
     private long _waiting;
 
-    public bool IsUsedUp => Volatile.Read(ref _waiting) > Limits.PeerReplyBytes;
+    public bool IsUsedUp => Volatile.Read(ref _waiting) > Limits.PeerReplyBytes * MemoryLimit.Share;
 
     /// <param name="bytes">The bytes that were queued; negative for bytes that were sent or discarded.</param>
     public void Add(long bytes) => Interlocked.Add(ref _waiting, bytes);

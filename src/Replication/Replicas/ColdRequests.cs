@@ -15,7 +15,7 @@ internal sealed class ColdRequests(
     /// The limit on the bytes of deferred requests. They still count toward the writer's queue, so this leaves half of
     /// it for other keys.
     /// </summary>
-    private const long MaxBytes = Limits.ReplicaQueueBytes / 2;
+    private static readonly long MaxBytes = (long)(Limits.ReplicaQueueBytes * MemoryLimit.Share) / 2;
 
     private static readonly ReplyCallback NoReceiver = new(_ => { });
 

@@ -69,7 +69,8 @@ internal sealed class ReplicaQueue(IWriterThread writer)
         }
     }
 
-    private bool IsFull => _waiting.Count >= Limits.ReplicaQueue || _bytes >= Limits.ReplicaQueueBytes;
+    private bool IsFull =>
+        _waiting.Count >= Limits.ReplicaQueue || _bytes >= Limits.ReplicaQueueBytes * MemoryLimit.Share;
 
     /// <returns>False when the queue is full or closed.</returns>
     public bool TryAdd(ReplicaWork work) => TryAddAll([work]);

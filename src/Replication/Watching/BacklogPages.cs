@@ -136,7 +136,7 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
         {
             _pages.AddFirst(page);
             _bytes += page.Bytes;
-            while (_bytes > MaxBytes)
+            while (_bytes > MaxBytes * MemoryLimit.Share)
             {
                 _bytes -= _pages.Last!.Value.Bytes;
                 _pages.RemoveLast();

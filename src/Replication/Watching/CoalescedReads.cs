@@ -113,7 +113,7 @@ internal sealed class CoalescedReads(
             slot.Bytes = bytes;
             _kept.Enqueue((key, slot));
             _keptBytes += bytes;
-            while (_kept.Count > MaxKept || _keptBytes > MaxKeptBytes)
+            while (_kept.Count > MaxKept || _keptBytes > MaxKeptBytes * MemoryLimit.Share)
             {
                 var (oldKey, old) = _kept.Dequeue();
                 _keptBytes -= old.Bytes;

@@ -123,7 +123,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
         var bytes = BytesPerKey + (sizeof(char) * (key.Text.Length + holders.Value.ContentType.Length)) + (_seats / 8);
         var used = budget.Add(bytes - holders.Bytes);
         holders.Bytes = bytes;
-        if (used > MaxBytes) Drop(key);
+        if (used > MaxBytes * MemoryLimit.Share) Drop(key);
     }
 
     private void Drop(Key key)

@@ -55,7 +55,7 @@ internal sealed class ChannelHub
     {
         lock (_gate)
         {
-            if (_bytes + SizeOf(subscription) > RedisLimits.SubscriptionBytes)
+            if (_bytes + SizeOf(subscription) > RedisLimits.SubscriptionBytes * MemoryLimit.Share)
                 throw CommandException.NotDone("The node has too many subscriptions.");
             if (!_byTopic.TryGetValue(subscription.Topic, out var same)) _byTopic[subscription.Topic] = same = [];
             same.Add(subscription);

@@ -79,7 +79,7 @@ public sealed record ClusterContext
         internal set => Volatile.Write(ref field, value);
     }
 
-    public WaitingOperations Waiting { get; } = new();
+    public WaitingOperations Waiting { get; } = new(mostBytes: (long)(Limits.WaitingBytes * MemoryLimit.Share));
 
     public RoundCounts Rounds { get; } = new();
 

@@ -1,0 +1,25 @@
+namespace OrleansKv;
+
+/// <summary>
+/// Scales a node's default budgets to the memory that .NET may use, which is three quarters of a container's limit.
+/// </summary>
+public static class MemoryLimit
+{
+    /// <summary>The heap of a container of 512 MiB. Below it, the smallest budgets no longer fit.</summary>
+    public const long NeededHeapBytes = 384 << 20;
+
+    /// <summary>The part of the heap that no budget covers: the node itself, and room for the collector.</summary>
+    private const long BaseBytes = 128 << 20;
+
+    /// <summary>About the sum of all budgets at their full size.</summary>
+    private const long FullBudgetBytes = 1024 << 20;
+
+    /// <summary>The memory that .NET may use, as of the start of the process.</summary>
+    public static long HeapBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>
+    /// The fraction of each default budget that this process gets. It is at least a quarter, with which the largest
+    /// transaction still fits into every queue.
+    /// </summary>
+    public static double Share { get; } = Math.Clamp((double)(HeapBytes - BaseBytes) / FullBudgetBytes, 0.25, 1);
+}
