@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
@@ -14,6 +15,9 @@ internal sealed class MetPeers(SeenDisks seen)
     public IEnumerable<Hello> Hellos => _hellos.Values;
 
     public void Add(Hello hello) => _hellos[hello.Node] = hello;
+
+    /// <summary>What is remembered of the peer's disk; of two disks, the one with which it was last met.</summary>
+    public PeerStart? SeenOf(NodeId peer) => seen.Of(peer, _hellos.GetValueOrDefault(peer)?.DiskId) ?? seen.Of(peer);
 
     /// <summary>Describes the evidence that the sender's disk has lost synced data; null if there is none.</summary>
     public string? Contradiction(Hello hello) => seen.Contradiction(hello.Node, hello.DiskId, hello.Starts);

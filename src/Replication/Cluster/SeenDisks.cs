@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -11,6 +12,10 @@ namespace OrleansKv.Replication.Cluster;
 /// <remarks>
 /// A start is on disk before any of its frames is accepted. The numbers are stored with the next commit, whatever that
 /// is for, so that they cost no sync of their own.
+/// <para>
+/// The store has one record for each peer. While a peer's disk is being replaced, that record stays with the old disk,
+/// which a cancel would bring back, and the new disk is remembered only in memory (rule R170).
+/// </para>
 /// </remarks>
 internal sealed class SeenDisks
 {
@@ -18,9 +23,13 @@ internal sealed class SeenDisks
     private readonly Lock _gate = new();
     private volatile Entry[] _entries;
 
+    /// <summary>The configuration that is stored, or is being stored. Guarded by <see cref="_gate"/>.</summary>
+    private ClusterConfiguration? _configuration;
+
     public SeenDisks(Replica replica)
     {
         _replica = replica;
+        _configuration = replica.Store.Configuration;
         _entries = [.. replica.Store.Peers.Select(peer => new Entry(peer) { IsStored = true })];
         replica.Committing += AddTo;
     }
@@ -31,9 +40,12 @@ internal sealed class SeenDisks
     /// <summary>What is known of the peer's disk; null if it was never met.</summary>
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
 
+    /// <summary>What is known of the given disk of the peer, even if it is being replaced; null if nothing.</summary>
+    public PeerStart? Of(NodeId peer, Guid? disk) => Find(peer, disk)?.Value;
+
     /// <summary>
     /// Whether this node has recorded the given disk and its latest boot for the peer. The record is durable, unless
-    /// this node has no vote.
+    /// this node has no vote or the disk is still replacing another.
     /// </summary>
     public bool IsKnown(NodeId peer, Guid disk, StartHistory starts) =>
         Find(peer) is { IsStored: true } entry && entry.Value.Disk == disk
@@ -44,7 +56,7 @@ internal sealed class SeenDisks
     /// is no conflict, or nothing is remembered.
     /// </summary>
     public string? Contradiction(NodeId peer, Guid disk, StartHistory starts) =>
-        Of(peer) is { } seen && seen.Disk == disk ? starts.Contradicts(seen) : null;
+        Of(peer, disk) is { } seen ? starts.Contradicts(seen) : null;
 
     /// <summary>Identifies the sender of a frame by its stamp, and notes the sender's change number.</summary>
     /// <returns>The sender; null if its start is not recorded here, in which case the frame must be ignored.</returns>
@@ -87,12 +99,13 @@ internal sealed class SeenDisks
             {
                 // Recording the start of a disk that went backward would destroy the evidence against it (rule R37).
                 if (Contradiction(peer, disk, starts) is not null) return null;
-                var known = _entries.FirstOrDefault(entry => entry.Node == peer);
-                var isSame = known is not null && known.Value.Disk == disk;
-                if (isSame && known!.Start == starts.Current.Id) return admitted = known;
-                var seen = Math.Max(isSame ? known!.Value.Seen : 0, starts.Current.Recovered);
-                admitted = new(new(peer, disk, starts.Boot, starts.Current.Id, seen));
-                _entries = [.. _entries.Where(entry => entry != known), admitted];
+                var known = Find(peer, disk);
+                var seen = Math.Max(known?.Value.Seen ?? 0, starts.Current.Recovered);
+                admitted = known?.Start == starts.Current.Id
+                    ? known
+                    : new(new(peer, disk, starts.Boot, starts.Current.Id, seen));
+                admitted.Replaced = FindReplaced(peer, disk);
+                _entries = [.. _entries.Where(entry => entry.Node != peer), admitted];
                 return admitted;
             }
         }
@@ -107,16 +120,37 @@ internal sealed class SeenDisks
     }
 
     /// <summary>
-    /// Adds the records of all peers to a commit. A node without a vote has kept them only in memory.
+    /// Adds the records of all peers to the commit of a new configuration. A node without a vote has kept them only in
+    /// memory. If the configuration ends a replacement, only the disk that it names is remembered.
     /// </summary>
-    public void AddAllTo(StoreBatch batch)
+    public void AddAllTo(StoreBatch batch, ClusterConfiguration configuration)
     {
-        foreach (var entry in _entries)
+        lock (_gate)
         {
-            batch.Peers.RemoveAll(other => other.Node == entry.Node);
-            batch.Peers.Add(entry.MarkStored());
+            _configuration = configuration;
+            _entries = [.. _entries.Select(entry => Find(entry.Node, configuration.DiskOf(entry.Node)) ?? entry)];
+            foreach (var entry in _entries)
+            {
+                entry.Replaced = FindReplaced(entry.Node, entry.Disk);
+                batch.Peers.RemoveAll(other => other.Node == entry.Node);
+                batch.Peers.Add(entry.MarkStored());
+            }
         }
     }
+
+    /// <summary>Finds the record of the peer's disk among the old voters, unless that is the given disk.</summary>
+    private Entry? FindReplaced(NodeId peer, Guid disk)
+    {
+        var old = _configuration?.Voters.FirstOrDefault(voter => voter.Node == peer)?.DiskId;
+        return old == disk ? null : Find(peer, old);
+    }
+
+    private Entry? Find(NodeId peer, Guid? disk) => Find(peer) switch
+    {
+        { } entry when entry.Disk == disk => entry,
+        { Replaced: { } replaced } when replaced.Disk == disk => replaced,
+        _ => null,
+    };
 
     private Entry? Find(NodeId peer)
     {
@@ -134,7 +168,12 @@ internal sealed class SeenDisks
 
         public NodeId Node => start.Node;
 
+        public Guid Disk => start.Disk;
+
         public Guid Start => start.Start;
+
+        /// <summary>The record of the disk that this one is replacing, which is stored instead; usually null.</summary>
+        public Entry? Replaced { get; set; }
 
         public PeerStart Value => start with { Seen = Volatile.Read(ref _seen) };
 
@@ -161,7 +200,7 @@ internal sealed class SeenDisks
         {
             var value = Value;
             Volatile.Write(ref _stored, value.Seen);
-            return value;
+            return Replaced?.Value ?? value;
         }
     }
 }

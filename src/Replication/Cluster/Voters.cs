@@ -212,7 +212,10 @@ internal sealed class Voters : ILocalIdentity, INodeState
         lock (_gate) _releases = _releases.With(peer, program);
     }
 
-    public Hello HelloTo(NodeId peer) => Hello with { Seen = Seen.Of(peer) };
+    public Hello HelloTo(NodeId peer)
+    {
+        lock (_gate) return Hello with { Seen = _met.SeenOf(peer) };
+    }
 
     /// <inheritdoc cref="MetPeers.VotingDisk"/>
     public Guid? VotingDisk(NodeId peer)
@@ -319,7 +322,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private void Compare(NodeId peer, PeerStart seen)
     {
         var mine = _replica.Store.Identity;
-        if (NoVoteReason is not null) return;
+
+        // A disk that is being replaced is checked too, because a cancel would give it its vote back (rule R170).
+        if (_loss is not null) return;
 
         // The peer may remember the disk that this one has replaced, whose starts say nothing about this one.
         var isAboutThisDisk = seen.Node == _options.Node && seen.Disk == mine.DiskId;
@@ -465,7 +470,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
                 var needsNewerFormat = !isMember || configuration is { IsJoint: true, IsOfOlderProgram: false };
                 if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges && needsNewerFormat)
                     batch.Level = DiskLevels.VoterChanges;
-                Seen.AddAllTo(batch);
+                Seen.AddAllTo(batch, configuration);
             }).ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
         catch (IOException e)

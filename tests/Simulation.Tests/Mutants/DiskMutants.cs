@@ -35,7 +35,7 @@ internal static class DiskMutants
             typeof(StartHistory), "Contradicts", "if (seen.Boot > Boot)",
             "if (seen.Boot > Boot) return null; if (seen.Boot < 0)")),
         new("a peer that knows better does not say so, and counts", 200,
-            new Edit(typeof(Voters), "HelloTo", "Hello with { Seen = Seen.Of(peer) }", "Hello"),
+            new Edit(typeof(Voters), "HelloTo", "Hello with { Seen = _met.SeenOf(peer) }", "Hello"),
             new Edit(typeof(SeenDisks), "Contradiction", "? starts.Contradicts(seen) : null;", "? null : null;")),
     ];
 

@@ -76,6 +76,12 @@ internal static class VoterChangeMutants
             typeof(VoterChangeDriver), "HandOverAsync", "if (!_isDrained)", "if (_isDrained)")),
         In("erase-then-cancel", "tombstones are erased while the voters are changed", new(
             typeof(TombstoneEraser), "CanErase", "!quorum.IsJoint &&", "")),
+        In("old-copy-after-cancel", "the record of a new disk overwrites that of the disk that it replaces", new(
+            typeof(SeenDisks), "AdmitAsync", "admitted.Replaced = FindReplaced(peer, disk);", "")),
+        In("old-copy-before-cancel", "a disk that is being replaced is not checked", new(
+            typeof(Voters), "Compare", "_loss is not null", "NoVoteReason is not null")),
+        In("old-copy-of-new-disk", "the record of a replaced disk outlasts the change", new(
+            typeof(SeenDisks), "AddAllTo", "entry.Replaced = FindReplaced(entry.Node, entry.Disk);", "")),
         In("unlisted", "a removed node is believed", new(
             typeof(LocalNode), "IsStranger", "Members.Count > 1", "Members.Count > 9")),
     ];

@@ -2,6 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
 
@@ -20,6 +21,9 @@ internal static class VoterChangeScenarios
             ["without-catch-up"] = (3, WithoutCatchUp),
             ["both-sets"] = (3, BothSets),
             ["erase-then-cancel"] = (3, EraseThenCancel),
+            ["old-copy-after-cancel"] = (3, OldCopyAfterCancel),
+            ["old-copy-before-cancel"] = (3, OldCopyBeforeCancel),
+            ["old-copy-of-new-disk"] = (3, OldCopyOfNewDisk),
             ["used-disk"] = (3, UsedDisk),
             ["late-cancel"] = (3, LateCancel),
             ["new-voters-die"] = (1, NewVotersDie),
@@ -227,6 +231,61 @@ internal static class VoterChangeScenarios
         stage.UntilVoters("ABC");
         stage.Crash("B");
         stage.Expect('C', key, null);
+    }
+
+    /// <summary>The peers still know the disk that a cancel brings back, even after a restart (rule R170).</summary>
+    private static void OldCopyAfterCancel(Stage stage)
+    {
+        var copy = BeginToReplaceC(stage);
+        stage.Crash("AB");
+        stage.Start("AB");
+        stage.Write('A', stage.World.Keys[0], 2);
+        stage.Cancel('A');
+        ExpectNoVote(stage, copy);
+    }
+
+    /// <summary>The copy must not be waiting, with its check behind it, when a cancel comes (rule R170).</summary>
+    private static void OldCopyBeforeCancel(Stage stage) => ExpectNoVote(stage, BeginToReplaceC(stage));
+
+    /// <summary>What the peers saw of the new disk is stored when the replacement ends (rule R170).</summary>
+    private static void OldCopyOfNewDisk(Stage stage)
+    {
+        BeginToReplaceC(stage);
+        var copy = OutdatedCopyOfC(stage);
+        stage.World.HoldsHandovers = false;
+        stage.UntilVoters("ABC");
+        stage.Crash("ABC");
+        stage.Start("AB");
+        ExpectNoVote(stage, copy);
+    }
+
+    /// <returns>An outdated copy of the old disk.</returns>
+    private static MemoryStore BeginToReplaceC(Stage stage)
+    {
+        var copy = OutdatedCopyOfC(stage);
+        var c = stage['C'];
+        c.LoseDisk();
+        c.Start();
+        stage.World.HoldsHandovers = true;
+        stage.Begin('A', new(Replace: Stage.Set("C")));
+        stage.Until("the new disk is met", () => "AB".All(name => stage[name].Host!.Seen.Of(c.Id)?.Disk == c.Disk.Id));
+        return copy;
+    }
+
+    private static MemoryStore OutdatedCopyOfC(Stage stage)
+    {
+        var copy = stage['C'].Disk.Content.Copy();
+        stage.Write('C', stage.World.Keys[0], 1);
+        stage.Pass(500);
+        return copy;
+    }
+
+    private static void ExpectNoVote(Stage stage, MemoryStore copy)
+    {
+        stage['C'].GoBackward(copy);
+        stage.Pass(100); // earlier hellos are no longer on their way
+        stage.Start("C");
+        stage.Until("the copy loses its vote", () => stage['C'].Disk.Content.Loss is not null);
     }
 
     /// <summary>A removed disk holds a value whose tombstone has been erased since (rule R73).</summary>
