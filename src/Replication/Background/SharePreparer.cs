@@ -128,6 +128,10 @@ internal sealed class SharePreparer(
     {
         if (!IsAwaited(link) || catchUp.For(link.Node) is not { } copy) return null;
         if (!await PromisesAsync(link, request)) return null;
+
+        // The copy does not see cleared rows, so their revisions must be in the peer's floor before it begins. Later, a
+        // write could replace such a row behind the copy, and neither the copy nor the floor would have its revision.
+        if (await FloorAsync(link, request) is null) return null;
         var asked = copy.AskForCopy();
         var began = cluster.Clock.Now;
         while (!copy.HasCopied(asked))
@@ -136,12 +140,18 @@ internal sealed class SharePreparer(
             if (isLate || cancellation.IsCancellationRequested) return null;
             await cluster.Clock.PauseAsync(ShortPause, cancellation);
         }
-        return await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
-            && point.Epoch == request.Epoch
+        return await FloorAsync(link, request) is { } floor
             && await PromisesAsync(link, request) // still: its floor may have risen above the term
-            ? point.Revision
+            ? floor
             : null;
     }
+
+    /// <returns>The peer's revision floor; null unless it has erased all rows from before the term's epoch.</returns>
+    private static async Task<long?> FloorAsync(PeerLink link, Request.PrepareShare request) =>
+        await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
+        && point.Epoch == request.Epoch
+            ? point.Revision
+            : null;
 
     private async Task<bool> PromisesAsync(IReplicaLink link, Request.PrepareShare request) =>
         await AskAsync(link, request) is Reply.CurrentEpoch;

@@ -30,6 +30,11 @@ internal static class ShareMutants
         {
             Theme = "AnOwnerBuildsOnAWriteThatItMissed",
         },
+        new("a peer is examined before it has erased its cleared rows", 1, new Edit(
+            typeof(SharePreparer), "SettleAsync", "if (await FloorAsync(link, request) is null) return null;", ""))
+        {
+            Theme = "AClearedRowIsOverwrittenAfterTheCopy",
+        },
         new("the refusal of one key ends a share term", 1, new Edit(
             typeof(SharePreparer), "IsOutrankedAsync", "share.IsDoubted = false; return false;", "return true;"))
         {

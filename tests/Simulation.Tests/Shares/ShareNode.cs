@@ -111,7 +111,7 @@ internal sealed class ShareNode : ITermSource
         var (change, key) = peer._changes.FirstOrDefault(record => record.Key > examined);
         if (change == 0)
         {
-            if (_preparing?.Promises.ContainsKey(peer) == true) _preparing.Value.Promises[peer] = true;
+            if (_preparing?.Promises.ContainsKey(peer) == true) _preparing.Value.Promises[peer] = peer.IsTidy;
             return;
         }
         if (peer.Read(key) is { Entry: { } entry } row && entry.Epoch == EpochOf(key) && row.Accepted > Held(key))

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -13,6 +14,7 @@ internal static class ShareScenarios
         AKeyWithAValueNeedsNoPrepareAfterARestart, AnOwnerBuildsOnAWriteThatItMissed, ALateAcceptIsRefusedByTheOwner,
         ARivalForOneKeyLeavesTheShareTerm, ASealRenewsTheShareTerm, AClaimOfABusyKeyBeginsWithTheIdentity,
         ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit, AProposerClaimsTheNextShareTerm,
+        AClearedRowIsOverwrittenAfterTheCopy,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -21,6 +23,7 @@ internal static class ShareScenarios
         {
             Seed = seed,
             HasGrains = false,
+            ActsLarge = name != nameof(AClearedRowIsOverwrittenAfterTheCopy), // a sweep leaves no cleared row
             Timing = TransactionScript.Plan.Timing with { Grace = 2000 },
         },
         All[name]);
@@ -101,11 +104,45 @@ internal static class ShareScenarios
     private static void AnOwnerBuildsOnAWriteThatItMissed(TransactionScript s)
     {
         var (key, owner) = (KeysOf(s, s.B)[0], s.B.Host!.Cluster);
-        s.World.DelaysReply = request => request is Replication.Peers.PeerRequest.Entries ? 150 : 0;
+        s.World.DelaysReply = request => request is PeerRequest.Entries ? 150 : 0;
         s.Deliver(Written(s, key, owner.Share!.Request.Ballot.TermOfKey(99).Next()), s.A, s.C);
         owner.Share = null;
         s.Until("B has a new share term", () => owner.Share is not null);
         Expect(8, s.Put(key, 2), "the next revision");
+    }
+
+    /// <summary>
+    /// A has missed revision 7, which a clear hides from its copy of B. Before B erases that row, a write of C that no
+    /// other replica gets overwrites it. So B's floor never covers the revision (rule R58).
+    /// </summary>
+    private static void AClearedRowIsOverwrittenAfterTheCopy(TransactionScript s)
+    {
+        var key = Enumerable.Range(0, 99).Select(i => Key.From($"c{i}")).First(one => s.World.OwnerOf(one) == s.A);
+        var owner = s.A.Host!.Cluster;
+        s.Put(s.X, 1);
+        s.Clear();
+        s.Until("B erases, which it does once a second", () => s.B.Disk.Content.Read(s.X) is null);
+        s.Pass(400);
+
+        var rival = new Ballot(9999, s.C.Id, 1, 0);
+        s.World.HidesChanges = true;
+        s.World.DelaysReply = request => request is PeerRequest.Changes { Limit: Limits.PageKeys } ? 700 : 0;
+        s.Deliver(Written(s, key, new(999, s.C.Id, 1, 1), epoch: 2), s.B, s.C);
+        s.Deliver(new Request.Prepare(key, 3, rival), s.C);
+        s.C.Crash();
+        s.Deliver(new Request.InstallEpoch(3), s.A, s.B);
+        s.Pass(300);
+        s.Deliver(new Request.Prepare(key, 3, rival), s.B);
+        s.Deliver(Written(s, key, rival.Next(), epoch: 3, revision: 8), s.B);
+        s.World.HidesChanges = false;
+        s.Until("A has a share term", () => owner.Share?.Request.Epoch == 3);
+
+        s.BeginPut(key, 2);
+        s.Until("A has the key", () => s.A.Disk.Content.Read(key)?.Entry is not null);
+        s.B.Crash();
+        s.C.Start();
+        s.Until("C has the key", () => s.C.Disk.Content.Read(key)?.Entry?.Epoch == 3);
+        Expect(true, s.Read(key) is ReadResult.Found { Revision: > 7 }, "the revision has grown");
     }
 
     /// <summary>With C, which has not promised the term, the owner's replica would be a majority.</summary>
@@ -197,10 +234,11 @@ internal static class ShareScenarios
         Expect(Reply.Acceptance.Instance, stored(), "the answer");
     }
 
-    private static Request.Accept Written(TransactionScript s, Key key, Ballot ballot)
+    private static Request.Accept Written(
+        TransactionScript s, Key key, Ballot ballot, long epoch = ClearEpochs.OfSystemKeys, long revision = 7)
     {
-        var (epoch, change) = (ClearEpochs.OfSystemKeys, new AppliedChange(s.World.NewId(), 7, true, 0));
-        return new(key, epoch, ballot, new(epoch, 7, Attempt.ValueOf(1), 0, 6, [change]));
+        var change = new AppliedChange(s.World.NewId(), revision, true, 0);
+        return new(key, epoch, ballot, new(epoch, revision, Attempt.ValueOf(1), 0, revision - 1, [change]));
     }
 
     private static void Restart(TransactionScript s, ShellNode node)
