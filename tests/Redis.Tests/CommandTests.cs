@@ -40,6 +40,15 @@ public sealed class CommandTests : RespTest
     }
 
     [Fact]
+    public async Task An_expiry_that_only_the_faster_of_two_clocks_is_past_deletes_nothing()
+    {
+        ClockSpread = 100L * 365 * 24 * 3_600_000;
+        var client = await ConnectAsync(await StartAsync());
+        Assert.EndsWith(":1", await client.AskAsync("SET k v", "EXPIREAT k 4102444800", "EXISTS k"));
+        Assert.EndsWith(":0", await client.AskAsync("EXPIRE k 0", "EXISTS k"));
+    }
+
+    [Fact]
     public async Task A_hash_that_outgrows_a_value_only_as_base64_says_so()
     {
         var client = await ConnectAsync();

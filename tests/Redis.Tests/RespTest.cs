@@ -37,6 +37,9 @@ public abstract class RespTest : IAsyncLifetime
     /// <inheritdoc cref="OrdersByKey"/>
     protected bool RefusesOversize { get; set; }
 
+    /// <summary>Milliseconds between the earliest and the latest time of the store.</summary>
+    protected long ClockSpread { get; set; }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -81,7 +84,7 @@ public abstract class RespTest : IAsyncLifetime
         var view = new FixedView();
         view.Status = view.Status with { Node = peer.Name };
         var refused = new RefusedCommands(new LoggerFactory([Refusals]));
-        var hosting = new RedisHosting(() => time.GetUtcNow().ToUnixTimeMilliseconds(), _ => _ => { })
+        var hosting = new RedisHosting(() => time.GetUtcNow().ToUnixTimeMilliseconds() + ClockSpread, _ => _ => { })
         {
             Address = new($"kv-{peer.Name}", 6379),
             OrdersByKey = OrdersByKey,

@@ -36,7 +36,10 @@ internal static class ExpiryCommands
         var given = (Int128)time * (inSeconds ? Second : 1);
         var at = isDuration ? now + given : given;
         if (given < long.MinValue || at > LastTime) throw Invalid(call);
-        if (at <= now) return KeyExpiry.Past;
+
+        // An instant has passed only once the earliest time is past it, or one fast clock could delete the key (R48).
+        var passed = isDuration ? now : call.Node.Engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (at <= passed) return KeyExpiry.Past;
         return new((long)at, isDuration && given <= (long)Limits.TimeToLive.TotalMilliseconds ? (long)given : 0);
     }
 
