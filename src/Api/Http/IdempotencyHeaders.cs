@@ -55,8 +55,8 @@ internal static class IdempotencyHeaders
     };
 
     /// <summary>
-    /// Parses Idempotency-Received: when a node received the first attempt, as that node reported it. This is more
-    /// exact than the age.
+    /// Parses Idempotency-Received: when a node received the first attempt, as that node reported it. With it, the
+    /// age needs a smaller margin for delays.
     /// </summary>
     /// <returns>The time by the store's clock; none if the header is absent.</returns>
     private static Parsed<UnixTime> ReceivedOf(StringValues header) => header switch

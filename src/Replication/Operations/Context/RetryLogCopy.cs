@@ -98,14 +98,20 @@ internal sealed class RetryLogCopy(
     /// <summary>
     /// Sets <see cref="Change.FirstSentAfter"/> of a newly arrived retry from its age, by the clocks of a majority
     /// (rule R60). A margin for network delay is subtracted, unless the client says when a node received the first
-    /// attempt.
+    /// attempt, and the age agrees with that.
     /// </summary>
     public Change WithSentAfter(Change change)
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
         var now = steps.EarliestWithoutDowntime(age);
-        var received = Math.Min(change.FirstSentAfter.Milliseconds, now);
+
+        // The first attempt had been sent by this time. A node that received it later may have got a second copy, from
+        // a proxy, when the first one was already applied.
+        var sentBy = now - (age - AgeSlack);
+        var reported = change.FirstSentAfter.Milliseconds;
+        var received = reported > sentBy + ClockSlack ? 0 : Math.Min(reported, sentBy);
+
         // After a step forward, the first attempt would be dated later than the time with which it was recorded (R148).
         var isUndatable = MayOutliveTombstone(age) || steps.HasSteppedWithin(age);
         var sentAfter = isUndatable ? 0 : Math.Max(now - age, received - ClockSlack);
