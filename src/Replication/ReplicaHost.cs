@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
@@ -51,9 +52,10 @@ public sealed class ReplicaHost : IAsyncDisposable
             HasNoMajorityRoom = HasNoMajorityRoom,
         };
         _voters = new(options, Replica, log, fatal, time, noVote);
+        var shifts = new ClockShifts();
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
-            (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log)
+            (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log, shifts)
             {
                 ClockMeasured = () => Cluster?.Agreement.Observe(),
                 SpeedReported = () => _background?.SlowNodes.UpdateVerdict(),

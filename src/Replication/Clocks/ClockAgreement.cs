@@ -8,8 +8,11 @@ namespace OrleansKv.Replication.Clocks;
 /// </summary>
 internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, ReplicationTiming timing)
 {
-    /// <summary>Milliseconds in which a node that has just started meets all peers that are up.</summary>
+    /// <summary>Milliseconds for which changes wait for the clock of a voter that seems to be down.</summary>
     private const long MeetingTime = 3000;
+
+    /// <summary>Milliseconds for which changes depend on the clock of a voter that seems to be up.</summary>
+    private const long LongestMeeting = 30_000;
 
     private readonly Lock _gate = new();
 
@@ -67,6 +70,20 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// </summary>
     public bool AwaitsAnotherClock(ClockReading median) =>
         IsDisputed(median) && time.Uptime - NoteDispute(median) < MeetingTime;
+
+    /// <summary>
+    /// Whether no change may use this reading: its clocks disagree, and another voter is about to settle that, or has
+    /// just done so.
+    /// </summary>
+    public bool IsPremature(ClockReading median)
+    {
+        if (median.Latest - median.Earliest <= ClockCheck.Tolerance) return false;
+        var isClockExpected = time.Voters.Any(voter => voter is { IsExpected: true, Clock.IsKnown: false });
+        if (isClockExpected && time.Uptime - NoteDispute(median) < LongestMeeting) return true;
+
+        // This comes last, because the missing pong may have arrived since the reading was taken.
+        return median.Latest - time.Median.Latest > ClockCheck.Tolerance;
+    }
 
     /// <inheritdoc cref="IProposerClock.CorrectionOf"/>
     public long? CorrectionOf(long stored)

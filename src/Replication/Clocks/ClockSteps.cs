@@ -12,6 +12,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     private const double DriftPeriod = 5000;
 
     private readonly Lock _gate = new();
+    private readonly RecentLeads _recent = new();
 
     /// <summary>
     /// The least and the most by which the store's time leads the monotonic clock, from all readings since the last
@@ -93,12 +94,13 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     }
 
     /// <summary>
-    /// Checks the time now, and returns whether it has jumped within the given number of milliseconds.
+    /// Checks the time now, and returns whether it has jumped within the given number of milliseconds. A step that
+    /// has built up slowly counts only if enough of it lies within that time.
     /// </summary>
     public bool HasSteppedWithin(long milliseconds)
     {
         Observe();
-        lock (_gate) return Monotonic - _steppedAt <= milliseconds;
+        lock (_gate) return Monotonic - _steppedAt <= milliseconds && !_recent.AreSteadySince(Monotonic - milliseconds);
     }
 
     /// <summary>
@@ -122,6 +124,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
         if (!median.IsKnown) return 0;
         var least = median.Earliest - after;
         var most = median.Latest - before;
+        _recent.Add(after, least, most);
 
         if (_firstReadAt is null)
         {

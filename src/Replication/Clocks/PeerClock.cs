@@ -9,16 +9,27 @@ namespace OrleansKv.Replication.Clocks;
 /// ahead of the monotonic one. Successive intervals are intersected. If they do not overlap, the peer's clock has
 /// jumped, and the newest is used.
 /// </remarks>
-internal sealed class PeerClock(TimeProvider time)
+/// <param name="shifts">Shared by the clocks of all peers.</param>
+internal sealed class PeerClock(TimeProvider time, ClockShifts shifts)
 {
     /// <summary>
     /// The most milliseconds by which this machine's wall clock and monotonic clock may move apart. Beyond that, one
-    /// was set or stood still, as in a machine that slept: what was measured before is void until the next ping.
+    /// was set or stood still, as in a machine that slept: what was measured before is void until the next ping. The
+    /// same limit applies between the peer's clock and the monotonic one.
     /// </summary>
     private const long MaxShift = 250;
 
     private readonly long _started = time.GetTimestamp();
     private volatile Measurement? _last;
+
+    /// <summary>
+    /// The tightest bounds of the peer's lead since it last shifted; null before the first pong. They cross when a
+    /// clock runs at the wrong rate, which two successive measurements would not show.
+    /// </summary>
+    private (long Min, long Max)? _steadyLead;
+
+    /// <summary>The last measurement, advanced by the monotonic clock, however doubtful it is.</summary>
+    public ClockReading Estimate => _last is { } last ? Advance(last) : ClockReading.Unknown;
 
     /// <summary>Reads the local clocks when a ping is sent, for <see cref="Measure"/>.</summary>
     public Sent Start() => new(Steady, OwnLead);
@@ -32,15 +43,38 @@ internal sealed class PeerClock(TimeProvider time)
         var (minLead, maxLead) = (unixTime - steady, unixTime - ping.Steady);
         if (_last is { } last && !HasShifted(last.OwnLead, lead) && last.MinLead <= maxLead && minLead <= last.MaxLead)
             (minLead, maxLead) = (Math.Max(minLead, last.MinLead), Math.Min(maxLead, last.MaxLead));
-        _last = new(minLead, maxLead, lead);
+        NoteShift(minLead, maxLead);
+        _last = new(minLead, maxLead, lead, shifts.Count);
     }
 
-    /// <param name="isAnswering">
-    /// Whether the peer will soon be measured again. If not, a doubtful measurement is better than none.
-    /// </param>
+    /// <param name="isAnswering">Whether the peer will soon be measured again.</param>
     public ClockReading Read(bool isAnswering)
     {
-        if (_last is not { } last || (isAnswering && HasShifted(last.OwnLead, OwnLead))) return ClockReading.Unknown;
+        if (_last is not { } last) return ClockReading.Unknown;
+
+        // An absent peer's time runs on this machine's monotonic clock. Once another peer contradicts that clock, this
+        // machine must not outvote it by counting twice (rule R171).
+        var isDoubtful = isAnswering ? HasShifted(last.OwnLead, OwnLead) : last.Shifts != shifts.Count;
+        return isDoubtful ? ClockReading.Unknown : Advance(last);
+    }
+
+    /// <summary>
+    /// Counts a shift unless the bounds agree with the earlier ones. The first measurement counts as one, since it does
+    /// not confirm that the monotonic clock has been right until now.
+    /// </summary>
+    private void NoteShift(long minLead, long maxLead)
+    {
+        if (_steadyLead is var (min, max) && minLead - max <= MaxShift && min - maxLead <= MaxShift)
+        {
+            _steadyLead = (Math.Max(min, minLead), Math.Min(max, maxLead));
+            return;
+        }
+        _steadyLead = (minLead, maxLead);
+        shifts.Add();
+    }
+
+    private ClockReading Advance(Measurement last)
+    {
         var steady = Steady;
         return new(Math.Max(0, steady + last.MinLead), steady + last.MaxLead);
     }
@@ -56,5 +90,6 @@ internal sealed class PeerClock(TimeProvider time)
     public readonly record struct Sent(long Steady, long OwnLead);
 
     /// <summary>Bounds on how far the peer's clock is ahead of this node's monotonic clock.</summary>
-    private sealed record Measurement(long MinLead, long MaxLead, long OwnLead);
+    /// <param name="Shifts">The <see cref="ClockShifts.Count"/> at the time.</param>
+    private sealed record Measurement(long MinLead, long MaxLead, long OwnLead, int Shifts);
 }

@@ -58,6 +58,9 @@ public interface IVoterClock
     /// <summary>Whether a request sent now is likely to be answered.</summary>
     bool IsReachable { get; }
 
+    /// <summary>Whether a pong is likely to arrive: the node is reachable, or is just being connected to.</summary>
+    bool IsExpected => IsReachable;
+
     /// <summary>The clock of the node; null if it is the clock of this process.</summary>
     ClockReading? Clock => null;
 }

@@ -11,6 +11,12 @@ namespace OrleansKv.Replication.Peers;
 /// </summary>
 internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 {
+    /// <summary>
+    /// How many attempts to connect must fail before a peer that was never met counts as down. On a busy machine, the
+    /// first ones may time out.
+    /// </summary>
+    private const int FirstAttempts = 5;
+
     /// <summary>How long a request waits for its reply by default.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
@@ -33,6 +39,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private volatile FrameSender? _stream;
     private long _nextId;
 
+    /// <summary>The attempts to connect that have ended, up to <see cref="FirstAttempts"/>.</summary>
+    private volatile int _attempts;
+
     /// <summary>A request other than a ping was sent since the last ping.</summary>
     private volatile bool _isBusy;
     private volatile bool _hasLeft;
@@ -41,9 +50,10 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private Task _running = Task.CompletedTask;
 
     /// <param name="address">The address of the peer, for the log.</param>
+    /// <param name="shifts">Shared by all links of a node; null if this is the only one.</param>
     public PeerLink(
         NodeId node, string address, IPeerTransport transport, ILocalIdentity self, ReplicationTiming timing,
-        TimeProvider time, ILogger log)
+        TimeProvider time, ILogger log, ClockShifts? shifts = null)
     {
         Node = node;
         _transport = transport;
@@ -53,7 +63,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         _log = log;
         _pending = new(time);
         _silence = new(time);
-        _clock = new(time);
+        _clock = new(time, shifts ?? new());
         _range = new(self.Hello.Node, time, log);
         _report = new(self.Hello.Node, node, address, log);
         Delays = new(time);
@@ -118,11 +128,12 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public ClockReading? Clock => _clock.Read(IsReachable);
 
+    public bool IsExpected => IsReachable || (!_clock.Estimate.IsKnown && _attempts < FirstAttempts);
+
     /// <summary>
     /// An estimate of the peer's clock, in Unix milliseconds; this node's time if it was never measured.
     /// </summary>
-    public long UnixNow => _clock.Read(isAnswering: false).MidpointOr(
-        Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
+    public long UnixNow => _clock.Estimate.MidpointOr(Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>The number of requests that await a reply.</summary>
     public int Pending
@@ -195,6 +206,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     void IStreamUser.Closed()
     {
+        if (_attempts < FirstAttempts) _attempts++;
         if (IsConnected) _hasLeft = _reports.OnThisStream is { IsYielding: true } && IsReachable;
         lock (_pending) _stream = null;
         Fail(_pending.TakeAll, $"The connection to {Node} broke.");

@@ -77,6 +77,15 @@ public sealed class ClockTests : IDisposable
     }
 
     [Fact]
+    public void A_reading_of_two_clocks_is_not_used_once_the_third_has_contradicted_it()
+    {
+        _bench.SetClocks(-Hour, null);
+        var reading = _bench.Cluster.StoreTime.Median;
+        _bench.SetClocks(-Hour, -Hour);
+        Assert.True(_bench.Cluster.Agreement.IsPremature(reading));
+    }
+
+    [Fact]
     public async Task Without_a_majority_of_clocks_changes_are_refused_and_reads_are_served()
     {
         _bench.SetClocks(null, null);

@@ -13,7 +13,7 @@ public sealed class PeerClockTests
     private readonly MachineTime _time = new(Noon);
     private readonly PeerClock _clock;
 
-    public PeerClockTests() => _clock = new(_time);
+    public PeerClockTests() => _clock = new(_time, new());
 
     private long Now => _time.GetUtcNow().ToUnixTimeMilliseconds();
 

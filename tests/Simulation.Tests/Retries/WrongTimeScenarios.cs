@@ -22,6 +22,8 @@ internal static class WrongTimeScenarios
         TheTimeStepsWhileARetryWaits, IdsAndClearsFollowTheirNotes, NotesOutliveAStepForward, FutureIdsHeal,
         AFutureClearHeals, NothingHealsWhileAClockIsAhead, AHistoryRecovers, AWatchOfHistoriesResyncs,
         AStartingNodeWaitsForTheThirdClock, LeasesAndLocksEndAfterAStepBack, AnUnseenClockMayBeAhead,
+        AFrozenClockDoesNotCountForADeadNode, AFastClockDoesNotCountForADeadNode, ADeadNodeOutvotesAClockThatIsSet,
+        ASlewedNodeServesRetries, AFreezeCountsAsAStep, AStartingNodeWaitsForASlowClock, AProxyResendsAFirstAttempt,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <summary>Pings and catch-up are rare, because minutes pass.</summary>
@@ -32,7 +34,12 @@ internal static class WrongTimeScenarios
     };
 
     /// <returns>Null if the scenario ends as it must.</returns>
-    public static string? CheckTheme(int seed, string name) => Play(Quiet with { Seed = seed }, All[name]);
+    public static string? CheckTheme(int seed, string name)
+    {
+        // There, a pong must show the step before the retry stops waiting for its lock.
+        var timing = name is nameof(TheTimeStepsWhileARetryWaits) ? Quiet.Timing with { IdlePing = 200 } : Quiet.Timing;
+        return Play(Quiet with { Seed = seed, Timing = timing }, All[name]);
+    }
 
     public static void AwaitHealing(this TransactionScript s) => s.Pass(RetryNote.Window + 15_000);
 
@@ -229,7 +236,16 @@ internal static class WrongTimeScenarios
         s.World.Heal();
         lease();
         Expect(true, s.Chosen(s.X).ExpiresAt <= s.World.LatestClock + Minute, "the lease ends in time");
-        Expect(true, StartAheadWithoutB()() is WriteResult.Committed, "a change is served without the third clock");
+        Expect(true, StartAheadWithoutB()() is WriteResult.NotApplied, "a change is refused while B may only be slow");
+        s.Pass(5000);
+        Expect(true, s.Lease(s.C) is WriteResult.Committed, "a change is served without the third clock");
+
+        s.World.Heal();
+        s.B.Crash();
+        s.C.Crash();
+        s.C.Start();
+        s.Until("C is ready", () => s.C.Host!.IsReady);
+        Expect(true, s.Lease(s.C) is WriteResult.Committed, "the first change is served if B refuses connections");
 
         Func<WriteResult> StartAheadWithoutB()
         {
@@ -243,6 +259,82 @@ internal static class WrongTimeScenarios
         }
     }
 
+    /// <summary>B is up, but busy: C gets no pong from it for two operation timeouts.</summary>
+    private static void AStartingNodeWaitsForASlowClock(TransactionScript s)
+    {
+        s.C.Crash();
+        s.C.SetClock(Year);
+        s.World.WithoutPongs = s.B;
+        s.Start(s.C);
+        s.World.Loop.After(2 * Quiet.Timing.Operation, () => s.World.WithoutPongs = null);
+        var isServed = Enumerable.Range(0, 4).Any(_ => s.Lease(s.C) is WriteResult.Committed);
+        Expect(true, isServed, "the lease is served");
+        Expect(true, s.Chosen(s.X).ExpiresAt <= s.World.LatestClock + Minute, "the lease ends in time");
+    }
+
+    private static void AFrozenClockDoesNotCountForADeadNode(TransactionScript s)
+    {
+        s.C.Crash();
+        s.A.Freeze(Minute);
+        s.Pass(Minute + 5000);
+        s.Lease(s.A);
+        Expect(true, s.Chosen(s.X).ExpiresAt > s.World.LatestClock + 25_000, "the lease has its time");
+    }
+
+    private static void AFastClockDoesNotCountForADeadNode(TransactionScript s)
+    {
+        s.C.Crash();
+        s.Lease(s.B);
+        s.Slew(s.A, 29_000);
+        Expect("1", s.Get(s.X), "the lease, a second before its end");
+    }
+
+    private static void ADeadNodeOutvotesAClockThatIsSet(TransactionScript s)
+    {
+        s.Pass(2000);
+        s.C.Crash();
+        s.A.SetClock(Year);
+        s.Pass(5000);
+        s.Lease(s.A);
+        Expect(true, s.Chosen(s.X).ExpiresAt <= s.World.LatestClock + Minute, "the lease ends in time");
+    }
+
+    private static void ASlewedNodeServesRetries(TransactionScript s)
+    {
+        s.DropIdsLongAgo();
+        while (s.B.Host!.Cluster.Steps.Last is null) s.Slew(s.B, 1000);
+        s.Succeed(s.B, Increment("lost"), age: 1000);
+    }
+
+    /// <summary>A retry has waited in a socket of the frozen machine, so its age is a minute too low.</summary>
+    private static void AFreezeCountsAsAStep(TransactionScript s)
+    {
+        s.Pass(10_000); // B has readings from before the retry's age
+        s.Succeed(s.A, Increment("i"));
+        s.Pass(21_000);
+        s.DropIds(1);
+        s.B.Freeze(Minute);
+        s.Pass(Minute + 2000);
+        Expect(Forgotten, s.Send(s.B, Increment("i"), age: 22_000), "the retry that has waited");
+        s.Pass(10_000);
+        s.Succeed(s.B, Increment("lost"), age: 100);
+    }
+
+    /// <summary>The client knows only of the proxy's second copy, which a node has just answered with a 504.</summary>
+    private static void AProxyResendsAFirstAttempt(TransactionScript s)
+    {
+        var first = Change.Increment(s.World.NewId(), 1);
+        var sent = s.World.Now;
+        Send(first);
+        s.Pass(21_000);
+        s.DropIds(1);
+        var retry = first with { Age = s.World.Now - sent, SentAfter = s.World.EarliestClock };
+        s.Pass(3000); // in the network
+        Expect(true, Send(retry) is WriteResult.Unknown { IsForgotten: true }, "the retry is forgotten");
+
+        WriteResult Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
+    }
+
     private static void LeasesAndLocksEndAfterAStepBack(TransactionScript s)
     {
         s.Lock(s.Open(), s.Y);
@@ -254,6 +346,23 @@ internal static class WrongTimeScenarios
         var replica = s.A.Host!.Replica;
         s.Until("the leases expire", () => leases.All(key => replica.Store.Read(key)?.Entry is { IsExpiry: true }));
         s.Until("the lock is ended", () => replica.ReadLocal(s.Y)?.Lock is null);
+    }
+
+    /// <summary>Has the node itself propose a value of X that lives for 30 seconds.</summary>
+    private static WriteResult Lease(this TransactionScript s, ShellNode node)
+    {
+        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)) with { Ttl = 30_000 };
+        return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+    }
+
+    /// <summary>Lets time pass while the clocks of one machine run 8% fast.</summary>
+    private static void Slew(this TransactionScript s, ShellNode node, long duration)
+    {
+        for (var passed = 0; passed < duration; passed += 100)
+        {
+            node.Slew(8);
+            s.Pass(100);
+        }
     }
 
     /// <summary>Sets all clocks, and waits for the next pings.</summary>

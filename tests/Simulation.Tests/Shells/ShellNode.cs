@@ -9,6 +9,7 @@ namespace OrleansKv.Simulation.Shells;
 internal sealed class ShellNode
 {
     private readonly ShellWorld _world;
+    private long _gain;
 
     public ShellNode(ShellWorld world, NodeId id)
     {
@@ -67,6 +68,7 @@ internal sealed class ShellNode
             var time = new SimulatedTime(_world.Loop, process, () => _world.Plan.Era + ClockError)
             {
                 BootedAt = BootedAt,
+                Gain = () => _gain,
             };
             Host = new(
                 options, store, new NotedLogs(_world), time, e => Died(process, e), null,
@@ -106,6 +108,20 @@ internal sealed class ShellNode
     {
         _world.Note(null, $"{Id}'s clock jumps to {error}");
         ClockError = error;
+    }
+
+    /// <summary>Moves the wall clock and the monotonic clock together, as a time daemon does that slews them.</summary>
+    public void Slew(long milliseconds)
+    {
+        _gain += milliseconds;
+        SetClock(ClockError + milliseconds);
+    }
+
+    /// <summary>Suspends the machine together with both its clocks.</summary>
+    public void Freeze(long milliseconds)
+    {
+        Process!.Pause(milliseconds);
+        Slew(-milliseconds);
     }
 
     /// <summary>The effect of a failed disk: the node ends immediately.</summary>

@@ -118,9 +118,12 @@ internal sealed class SimulatedTime(Loop loop, Process process, Func<long> clock
     /// <summary>When the machine last booted, which resets its monotonic clock.</summary>
     public long BootedAt { get; init; }
 
+    /// <summary>Milliseconds that the monotonic clock has gained; negative if it has stood still.</summary>
+    public Func<long> Gain { get; init; } = () => 0;
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (Started + loop.Now - BootedAt) * TimeSpan.TicksPerMillisecond;
+    public override long GetTimestamp() => (Started + loop.Now - BootedAt + Gain()) * TimeSpan.TicksPerMillisecond;
 
     public override DateTimeOffset GetUtcNow() =>
         DateTimeOffset.FromUnixTimeMilliseconds(World.Start + loop.Now + clockError());

@@ -17,9 +17,11 @@ internal static class ClockWait
         for (var waited = 0; ; waited += ClockPause)
         {
             var median = cluster.StoreTime.Median;
-            // Of two clocks that disagree, the faster would decide. A third is worth a wait, but not a failed change.
-            var awaitsThird = median.IsKnown && cluster.Agreement.AwaitsAnotherClock(median)
+            // Of two clocks that disagree, the faster would decide. A third is worth a wait, and if its node seems to
+            // be up, even a refused change.
+            var isWorthAWait = median.IsKnown && cluster.Agreement.AwaitsAnotherClock(median)
                 && cluster.Clock.Until(deadline) > cluster.Timing.Operation / 2;
+            var awaitsThird = isWorthAWait || (median.IsKnown && cluster.Agreement.IsPremature(median));
             if (!awaitsThird && median is { IsKnown: true, Latest: var now }) return now;
             if (cluster.Clock.Until(deadline) <= ClockPause) return null;
             if (waited >= MajorityTimeout && cluster.Replicas.LacksMajority) return null;

@@ -72,9 +72,10 @@ internal sealed class GroupDecision(
             await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
         // The clocks are measured again after a pause: another execution waits for that.
-        if (cluster.StoreTime.Median is not { IsKnown: true, Latest: var now }) return null;
+        var median = cluster.StoreTime.Median;
+        if (!median.IsKnown || cluster.Agreement.IsPremature(median)) return null;
 
-        var decision = await plan.Decide(states, new(now));
+        var decision = await plan.Decide(states, new(median.Latest));
         var writes = TransactionRules.Writes(plan, stamp, entries, decision, PolicyOf);
         if (LockCodec.WriteRecord(writes) is not { } record)
             return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
