@@ -61,7 +61,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         var early = Logs(b).ToDictionary(log => log, File.ReadAllBytes);
         await WriteAsync(a, 2);
         await cluster.CaughtUpAsync(b);
-        Assert.Equal(0, await b.TerminateAsync());
+        await b.KillAsync(); // a clean stop would empty the log
         foreach (var log in Logs(b))
         {
             if (damage == "deleted") File.Delete(log);
@@ -84,9 +84,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         await AssertEverythingAsync(cluster, 2);
     }
 
-    /// <summary>
-    /// RocksDB would never return from this log. With a quota this small, logs are not written over older ones.
-    /// </summary>
+    /// <summary>RocksDB would never return from this log.</summary>
     [Fact]
     public async Task A_changed_type_in_a_log_refuses_the_start_in_one_line_and_the_folder_can_be_recovered()
     {
@@ -95,7 +93,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         var b = cluster.B;
         await WriteAsync(cluster.A, 1);
         await cluster.CaughtUpAsync(b);
-        Assert.Equal(0, await b.TerminateAsync());
+        await b.KillAsync(); // a clean stop would empty the log
         var log = Logs(b).Max()!;
         var bytes = File.ReadAllBytes(log);
         var second = 7 + BitConverter.ToUInt16(bytes, 4);

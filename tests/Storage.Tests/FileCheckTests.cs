@@ -35,7 +35,6 @@ public sealed class FileCheckTests : IDisposable
         store.Flush();
         File.Delete(Logs().Max()!);
         Assert.True(store.CheckFiles());
-        Assert.False(store.CheckFiles());
         Rotate(Logs().Max()!);
         store.PutAll(Samples.Keys(Keys), 1, "into the rotated file");
         Assert.True(store.CheckFiles());
@@ -59,10 +58,17 @@ public sealed class FileCheckTests : IDisposable
         }
     }
 
-    [Fact]
-    public void A_store_that_has_lost_a_log_with_commits_is_refused_unchanged()
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_store_that_has_lost_a_log_with_commits_is_refused_unchanged(bool hasLostPower)
     {
-        using (var store = Open(_folder)) store.PutAll(Samples.Keys(Keys), 1, "value");
+        using (var store = Open(_folder))
+        {
+            store.PutAll(Samples.Keys(Keys), 1, "flushed");
+            store.Flush();
+            File.Copy(_folder.Mark, _folder["older mark"]);
+            store.PutAll(Samples.Keys(Keys), 2, "only in the log");
+        }
+        if (hasLostPower) File.Copy(_folder["older mark"], _folder.Mark, overwrite: true);
         Array.ForEach(Logs(), File.Delete);
         var before = _folder.Content();
         Assert.True(Assert.Throws<StoreException>(() => Open(_folder)).IsDamage);

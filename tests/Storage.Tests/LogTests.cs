@@ -139,6 +139,25 @@ public sealed class LogTests : IDisposable
         Assert.Equal(Keys, salvage.Entries().Count(found => found.Value.Revision >= 100));
     }
 
+    [Fact]
+    public void A_recovery_finds_the_keys_after_a_clear_whose_own_commit_is_damaged()
+    {
+        long endOfClear;
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            store.Put(Samples.Key(0), Samples.Accepted(1, "cleared"));
+            store.Commit(new() { State = new(2, default) });
+            endOfClear = new FileInfo(NewestLog(_folder)).Length;
+            var row = Samples.Accepted(2, new string('x', 40_000)); // the damage costs the rest of its block
+            for (var i = 1; i <= 2; i++) store.Put(Samples.Key(i), row with { Entry = row.Entry! with { Epoch = 2 } });
+        }
+        var bytes = File.ReadAllBytes(NewestLog(_folder));
+        bytes[endOfClear - 1] ^= 1;
+        File.WriteAllBytes(NewestLog(_folder), bytes);
+        using var salvage = StoreSalvage.Open(_folder.Path);
+        Assert.Equal([Samples.Key(2)], salvage.Entries().Select(found => found.Key));
+    }
+
     /// <summary>The files of a store whose newest commits are in a second log, before the first is flushed.</summary>
     private TempFolder CrashWithTwoLogs(bool isRecycled, out string older)
     {

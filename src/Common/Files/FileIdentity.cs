@@ -15,9 +15,25 @@ public static class FileIdentity
 
     private const int StatBytes = 512;
 
-    /// <summary>Whether an open file is still at its path. On Windows, any file at that path counts.</summary>
-    public static bool IsAt(SafeFileHandle file, string path) =>
-        OperatingSystem.IsWindows() ? File.Exists(path) : AreSame(path, (int)file.DangerousGetHandle());
+    /// <summary>
+    /// Whether an open file's path now leads to no file or, except on Windows, to another one. A path that cannot be
+    /// examined, as during an outage of a network disk, proves neither.
+    /// </summary>
+    public static bool HasLeft(SafeFileHandle file, string path)
+    {
+        if (IsSame()) return false;
+        try
+        {
+            _ = File.GetAttributes(path);
+            return !OperatingSystem.IsWindows() && !IsSame();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e is FileNotFoundException or DirectoryNotFoundException;
+        }
+
+        bool IsSame() => AreSame(path, (int)file.DangerousGetHandle());
+    }
 
     /// <param name="path">The path to compare; null for standard output.</param>
     /// <returns>False on Windows, where it is not determined.</returns>

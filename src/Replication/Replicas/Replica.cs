@@ -217,6 +217,9 @@ public sealed class Replica : IDisposable
             var entry = _store.Read(key)?.Entry;
             var epoch = ClearEpochs.Of(key, _store.State.Epoch);
             if (entry is null || entry.Epoch <= epoch) return entry?.Epoch == epoch ? new(entry) : null;
+
+            // The row is ahead of the state only until its commit is published, unless a damaged log lost the clear.
+            if (_isLost) return null;
         }
     }
 

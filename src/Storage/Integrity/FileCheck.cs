@@ -18,10 +18,13 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>The log at the last check, and the number of commits that had begun by then.</summary>
     private (string? Path, long Bytes, long BegunCommits) _log;
 
+    /// <summary>The name of the manifest at the last check.</summary>
+    private string _manifest = "";
+
     /// <summary>Checks that the database is still at its path. Cheap enough for each commit, on any thread.</summary>
     public void ThrowIfMoved()
     {
-        if (!FileIdentity.IsAt(_anchor, PathOf(folder, "IDENTITY"))) throw StoreErrors.Moved(folder.Path);
+        if (FileIdentity.HasLeft(_anchor, PathOf(folder, "IDENTITY"))) throw StoreErrors.Moved(folder.Path);
     }
 
     /// <exception cref="StoreException">The folder, or a file that cannot be written again, is gone.</exception>
@@ -44,9 +47,9 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
         // A log grows with each commit. Otherwise the commits go to another file.
         if (path == _log.Path && bytes < _log.Bytes + (endedCommits > _log.BegunCommits ? 1 : 0)) return false;
 
-        // A log that was emptied and then written again begins with a hole.
+        // Every log begins with a record. One that was emptied has none, or a hole if it was written again.
         Span<byte> start = stackalloc byte[8];
-        if (RandomAccess.Read(file, start, 0) == start.Length && !start.ContainsAnyExcept((byte)0)) return false;
+        if (!start[..RandomAccess.Read(file, start, 0)].ContainsAnyExcept((byte)0)) return false;
         _log = (path, bytes, begunCommits());
         return true;
     });
@@ -75,7 +78,14 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
         // RocksDB must be able to replace this file while it is read, also on Windows.
         using var current = new StreamReader(new FileStream(
             PathOf(folder, "CURRENT"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-        return new FileInfo(PathOf(folder, current.ReadLine() ?? "")).Length > 0;
+        var name = current.ReadLine() ?? "";
+
+        // The numbers only grow. A lower one means that an older copy of the folder was written over this one.
+        if (name.Length < _manifest.Length || (name.Length == _manifest.Length && IsBefore(name))) return false;
+        _manifest = name;
+        return new FileInfo(PathOf(folder, name)).Length > 0;
+
+        bool IsBefore(string other) => string.CompareOrdinal(other, _manifest) < 0;
     }
 
     /// <summary>Whether the folder has all bytes that RocksDB lists. A list that has changed proves nothing.</summary>

@@ -72,6 +72,17 @@ internal sealed class SyncMark : IDisposable
         return (mark.Found, mark.Loss);
     }
 
+    /// <summary>
+    /// Whether both slots name this commit, as after a clean stop. While a node commits, they differ, and a power
+    /// failure can leave both behind the log.
+    /// </summary>
+    /// <inheritdoc cref="Peek" path="/exception"/>
+    public static bool RestsAt(string folder, Guid disk, long commits)
+    {
+        using var file = File.OpenHandle(Path.Combine(folder, FileName), share: FileShare.ReadWrite);
+        return ReadSlot(file, 0, disk)?.Commits == commits && ReadSlot(file, SlotDistance, disk)?.Commits == commits;
+    }
+
     /// <summary>Records a commit that the database has just synced. The mark itself is not synced.</summary>
     public void Advance(long commits, long lastChange)
     {
@@ -86,7 +97,7 @@ internal sealed class SyncMark : IDisposable
     }
 
     /// <summary>Whether this open file is still the mark in the folder.</summary>
-    public bool IsIn(string folder) => FileIdentity.IsAt(_file, Path.Combine(folder, FileName));
+    public bool IsIn(string folder) => !FileIdentity.HasLeft(_file, Path.Combine(folder, FileName));
 
     public void Sync() => RandomAccess.FlushToDisk(_file);
 

@@ -399,7 +399,7 @@ public sealed class RocksStore : IAcceptorStore
         {
             CheckFiles(); // a flush must not write into a folder that was exchanged
             if (Room < DiskRoom.Exhausted) _database.FlushWithin(LongestLastFlush);
-            _mark.Sync();
+            _mark.Begin(_committed.Commits, _committed.LastChange); // both slots alike, which shows a clean stop
         }
         catch (IOException)
         {

@@ -41,7 +41,8 @@ internal static class StoreOpening
         var found = Load(database, folder);
 
         // A clean stop leaves an empty log. The store does without it only if the mark shows that it held no commit.
-        if (hasNoLog && MarkOf(folder, found)?.Commits != found.State.Commits)
+        if (hasNoLog
+            && (MarkOf(folder, found) is null || !SyncMark.RestsAt(folder, found.Identity.DiskId, found.State.Commits)))
             throw StoreErrors.Damaged(folder, "its write-ahead logs, store/*.log, are missing");
         return found;
     }

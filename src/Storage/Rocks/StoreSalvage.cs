@@ -91,8 +91,11 @@ public sealed class StoreSalvage : IDisposable
     public IEnumerable<KeyValuePair<Key, Entry>> Entries()
     {
         HighestRevision = _meta?.State.State.Floor.Revision ?? 0;
-        var epoch = _meta?.State.State.Epoch
-            ?? Keys().Where(key => !key.IsSystem).Select(key => Read(key)?.Epoch ?? 0).DefaultIfEmpty().Max();
+        var epoch = _meta?.State.State.Epoch ?? 0;
+
+        // A damaged store may have lost the commit of a clear, but kept rows that were written after it.
+        if (Loss is not null || _meta is null)
+            epoch = Keys().Where(key => !key.IsSystem).Select(key => Read(key)?.Epoch ?? 0).Append(epoch).Max();
         _rows = 0;
         _failed = 0;
         Locks = 0;

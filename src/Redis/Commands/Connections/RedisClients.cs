@@ -72,8 +72,9 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
 
     private void CheckRole()
     {
-        // A node that is still copying its data is not ready, but it reaches the others, so that is no outage.
-        if (view.IsReady || view.Status is { Fill: not null, Removed: false })
+        // A node that is still copying its data, or has just moved, is not ready. But it serves, so that is no outage.
+        if (view.IsReady
+            || view.Status is { Fill: not null, Removed: false } or { ProblemCode: ProblemCodes.NotReached })
         {
             (_outage, _isDemoted) = (null, false);
             foreach (var misinformed in _open.Where(client => client.Value)) misinformed.Key.Close();
