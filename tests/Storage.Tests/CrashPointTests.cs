@@ -37,9 +37,11 @@ public sealed class CrashPointTests(ITestOutputHelper output)
             for (var length = 7000; length > 3000; length -= 1000)
             {
                 for (var i = 0; i < 3; i++) Commit(store, length);
+                store.PauseFlushes();
                 store.Database.Flush(waits: false);
                 Commit(store, 100);
-                store.Flush();
+                store.ResumeFlushes();
+                SpinWait.SpinUntil(() => store.Database.IsFlushed);
             }
             Assert.NotNull(store.Database.Compact(share: 1, spare: long.MaxValue, withChanges: true));
             Commit(store, 100);

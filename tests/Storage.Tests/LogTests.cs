@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
@@ -88,13 +86,13 @@ public sealed class LogTests : IDisposable
         {
             for (var i = random.Next(4); i >= 0; i--) Put(random.Next(6000));
             if (random.Next(2) == 0) store.Flush(); // its log is no longer needed
-            rocksdb_pause_background_work(HandleOf(store.Database));
+            store.PauseFlushes();
             var older = NewestLog(_folder);
             for (var size = random.Next(2000); NewestLog(_folder) == older;) Put(size);
             for (var i = random.Next(3); i >= 0; i--) Put(random.Next(100));
             using var crashed = _folder.Copy();
             using var damaged = _folder.Copy();
-            rocksdb_continue_background_work(HandleOf(store.Database));
+            store.ResumeFlushes();
             using (var reopened = Open(crashed, isRecycled))
             {
                 Assert.Null(reopened.Loss);
@@ -163,12 +161,12 @@ public sealed class LogTests : IDisposable
     {
         using var store = Open(_folder, isRecycled);
         store.PutAll(Samples.Keys(Keys), 1, "older");
-        rocksdb_pause_background_work(HandleOf(store.Database));
+        store.PauseFlushes();
         var name = Path.GetFileName(NewestLog(_folder));
         store.Database.Flush(waits: false);
         for (var i = 0; i < Keys; i++) store.Put(Samples.Key(i), Samples.Accepted(100 + i, "newest"));
         var crashed = _folder.Copy();
-        rocksdb_continue_background_work(HandleOf(store.Database));
+        store.ResumeFlushes();
         older = Path.Combine(crashed.Database, name);
         return crashed;
     }
@@ -220,15 +218,4 @@ public sealed class LogTests : IDisposable
             at += header + BinaryPrimitives.ReadUInt16LittleEndian(log.AsSpan(at + 4));
         }
     }
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_database")]
-    private static extern ref nint HandleOf(RocksDatabase database);
-
-    [DllImport("rocksdb")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern void rocksdb_pause_background_work(nint database);
-
-    [DllImport("rocksdb")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern void rocksdb_continue_background_work(nint database);
 }

@@ -285,12 +285,13 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>Flushes as <see cref="Flush"/> does, but waits only for a limited time.</summary>
     public void FlushWithin(TimeSpan limit)
     {
-        if (!SpinWait.SpinUntil(IsFlushed, limit / 2)) return;
+        if (!SpinWait.SpinUntil(() => IsFlushed, limit / 2)) return;
         Flush(waits: false);
-        SpinWait.SpinUntil(IsFlushed, limit / 2);
-
-        bool IsFlushed() => Number("rocksdb.num-immutable-mem-table", Meta) == 0; // every commit writes a meta row
+        SpinWait.SpinUntil(() => IsFlushed, limit / 2);
     }
+
+    /// <summary>Whether no flush is pending. One family shows that, because every commit writes a meta row.</summary>
+    public bool IsFlushed => Number("rocksdb.num-immutable-mem-table", Meta) == 0;
 
     /// <summary>Lists the SST files of the column family of registers.</summary>
     public List<Table> RegisterTables()
