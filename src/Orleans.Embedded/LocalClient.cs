@@ -49,10 +49,12 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
             : new ReadResult.Unavailable(ended.WhyNot);
     }
 
-    public async ValueTask<ReadResult> PeekAsync(string key) => node.IsStranded
-        ? new ReadResult.Unavailable(Stranded)
-        : (await node.Engine.GetAsync(_caller, KeyOf(key, nameof(key)), Consistency.Local, CancellationToken.None)
-            .ConfigureAwait(false)).OrThrow();
+    public async ValueTask<LocalHint?> PeekAsync(string key)
+    {
+        if (node.IsStranded) return null;
+        var reading = node.Engine.GetAsync(_caller, KeyOf(key, nameof(key)), Consistency.Local, CancellationToken.None);
+        return LocalHint.Of((await reading.ConfigureAwait(false)).OrThrow());
+    }
 
     public Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken) =>
         ChangeAsync(operation.Prepare(), cancellationToken);

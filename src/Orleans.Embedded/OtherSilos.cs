@@ -34,8 +34,8 @@ internal sealed class OtherSilos(
     public async Task<(int Awaited, int Running)> CountAsync(CancellationToken cancellation)
     {
         var (awaited, running) = (0, 0);
-        if (await ReadAsync(ProviderKeys.Members(cluster), cancellation) is not { } table) return default;
-        foreach (var row in JsonRows.Decode<MembershipContent>(table.Value).Silos)
+        if (await ReadAsync(ProviderKeys.Members(cluster), cancellation) is not { Value: { } table }) return default;
+        foreach (var row in JsonRows.Decode<MembershipContent>(table).Silos)
         {
             var silo = SiloAddress.FromParsableString(row.Address);
             if (row.Status is SiloStatus.Dead or SiloStatus.Joining || silo.Equals(self)) continue;
@@ -48,28 +48,28 @@ internal sealed class OtherSilos(
 
     private async Task<Lease> FollowAsync(SiloAddress silo, CancellationToken cancellation)
     {
-        var found = await ReadAsync(ProviderKeys.Lease(cluster, silo), cancellation);
-        var (revision, now) = (found?.Revision ?? 0, time.GetTimestamp());
-        var lease = _leases.GetValueOrDefault(silo) ?? new(revision, 0, now, false);
-        if (revision > lease.Revision)
+        var hint = await ReadAsync(ProviderKeys.Lease(cluster, silo), cancellation);
+        var now = time.GetTimestamp();
+        var lease = _leases.GetValueOrDefault(silo) ?? new(hint, 0, now, false);
+        if (hint is not null && hint.IsNewerThan(lease.Seen))
         {
-            var isStopping = SiloLeases.Stopping.Equals(found!.Value);
+            var isStopping = SiloLeases.Stopping.Equals(hint.Value);
             if (isStopping) deadline.NoteProgress(); // that silo has a deadline of its own
-            lease = new(revision, isStopping ? 0 : lease.Renewals + 1, now, false);
+            lease = new(hint, isStopping ? 0 : lease.Renewals + 1, now, false);
         }
         else if (time.GetElapsedTime(lease.CheckedAt) >= Silence)
         {
             var port = await Ports.ProbeAsync(silo.Endpoint, cancellation);
-            lease = new(lease.Revision, 0, now, HasCrashed: port == PortState.Refused);
+            lease = new(lease.Seen, 0, now, HasCrashed: port == PortState.Refused);
         }
         return _leases[silo] = lease;
     }
 
-    private async Task<ReadResult.Found?> ReadAsync(string key, CancellationToken cancellation) =>
-        await store.TryGetAsync(key, Local, cancellation) as ReadResult.Found;
+    private async Task<LocalHint?> ReadAsync(string key, CancellationToken cancellation) =>
+        LocalHint.Of(await store.TryGetAsync(key, Local, cancellation));
 
     /// <summary>What has been observed of another silo's lease.</summary>
     /// <param name="Renewals">The consecutive renewals that did not announce a shutdown.</param>
     /// <param name="CheckedAt">The timestamp of the last renewal or probe.</param>
-    private sealed record Lease(long Revision, int Renewals, long CheckedAt, bool HasCrashed);
+    private sealed record Lease(LocalHint? Seen, int Renewals, long CheckedAt, bool HasCrashed);
 }

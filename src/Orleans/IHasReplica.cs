@@ -4,5 +4,6 @@ namespace OrleansKv.Providers;
 internal interface IHasReplica
 {
     /// <summary>Reads a key from the local replica only. This needs no network call, but may be stale.</summary>
-    ValueTask<ReadResult> PeekAsync(string key);
+    /// <returns>Null if the replica cannot answer.</returns>
+    ValueTask<LocalHint?> PeekAsync(string key);
 }

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
-using OrleansKv.Client;
 
 namespace OrleansKv.Providers;
 
@@ -11,6 +10,7 @@ namespace OrleansKv.Providers;
 /// <para>
 /// Only the compare-and-set of a registration decides where a grain lives. So whatever leads up to it may rest on a
 /// guess from the replica of this silo, and the entry of a dead silo is overwritten instead of being deleted first.
+/// It compares values, not revisions: a value names one activation, so a wrong guess can only fail.
 /// </para>
 /// <para>
 /// A stopping silo leaves its entries to the sweep: a read and a delete for each grain would take the time that their
@@ -87,18 +87,17 @@ internal sealed class KeyValueGrainDirectory(
         // Without a local replica, reading before the write is worthwhile only while most grains already have entries,
         // as after a restart.
         var found = store.Client is IHasReplica || !MeetsDead
-            ? await PeekAsync(key) as ReadResult.Found
-            : await store.GetAsync(key, cancellationToken);
-        if (Holder(found) is not null) found = await store.GetAsync(key, cancellationToken);
+            ? (await PeekAsync(key))?.Value
+            : await ReadAsync(key, cancellationToken);
+        if (Holder(found) is not null) found = await ReadAsync(key, cancellationToken);
         while (true)
         {
             if (Holder(found) is { } holder) return holder;
-            var condition = found is null ? WriteOptions.IfAbsent : WriteOptions.IfRevision(found.Revision);
-            if (await store.SetAsync(key, value, condition, cancellationToken) is not null) return address;
-            found = await store.GetAsync(key, cancellationToken);
+            if (await store.ReplaceAsync(key, found, value, cancellationToken)) return address;
+            found = await ReadAsync(key, cancellationToken);
         }
 
-        GrainAddress? Holder(ReadResult.Found? entry) =>
+        GrainAddress? Holder(Value? entry) =>
             ShowLive(address.GrainId, entry) is { } live && !live.Equals(previousAddress) ? live : null;
     }
 
@@ -126,8 +125,8 @@ internal sealed class KeyValueGrainDirectory(
         // activation fails, and Orleans forwards the call.
         var key = KeyOf(grainId);
         var guess = await PeekAsync(key);
-        return guess is null or ReadResult.Unavailable || ShowLive(grainId, guess as ReadResult.Found) is not null
-            ? ShowLive(grainId, await store.GetAsync(key, cancellationToken))
+        return guess is null || ShowLive(grainId, guess.Value) is not null
+            ? ShowLive(grainId, await ReadAsync(key, cancellationToken))
             : null;
     }
 
@@ -139,12 +138,12 @@ internal sealed class KeyValueGrainDirectory(
         siloAddresses.Select(silo => silo.ToParsableString()), (silo, _) => siloAddresses.Contains(silo),
         cancellationToken);
 
-    private static GrainAddress? Show(GrainId grain, ReadResult.Found? found) =>
-        found is null ? null : JsonRows.Decode<DirectoryRow>(found.Value).ToAddress(grain);
+    private static GrainAddress? Show(GrainId grain, Value? found) =>
+        found is null ? null : JsonRows.Decode<DirectoryRow>(found).ToAddress(grain);
 
     /// <summary>Decodes a directory entry, and records the time if it belongs to a dead silo.</summary>
     /// <returns>Null if there is no entry, or Orleans considers its silo dead.</returns>
-    private GrainAddress? ShowLive(GrainId grain, ReadResult.Found? found)
+    private GrainAddress? ShowLive(GrainId grain, Value? found)
     {
         if (Show(grain, found) is not { } address) return null;
         if (Members.CurrentSnapshot.GetSiloStatus(address.SiloAddress!, address.MembershipVersion) != SiloStatus.Dead)
@@ -153,21 +152,24 @@ internal sealed class KeyValueGrainDirectory(
         return null;
     }
 
-    /// <returns>Null if this silo has no replica.</returns>
-    private async ValueTask<ReadResult?> PeekAsync(string key) =>
+    /// <returns>Null if this silo has no replica, or it cannot answer.</returns>
+    private async ValueTask<LocalHint?> PeekAsync(string key) =>
         store.Client is IHasReplica replica ? await replica.PeekAsync(key) : null;
+
+    private async Task<Value?> ReadAsync(string key, CancellationToken cancellation) =>
+        (await store.GetAsync(key, cancellation))?.Value;
 
     private string KeyOf(GrainId grain) => ProviderKeys.Directory(_cluster) + ProviderKeys.Of(grain);
 
     private async Task RemoveAsync(GrainAddress address, CancellationToken cancellation)
     {
         var key = KeyOf(address.GrainId);
-        var found = await PeekAsync(key) as ReadResult.Found;
-        if (address.Equals(Show(address.GrainId, found)) && await store.DeleteAsync(key, found!.Revision, cancellation))
+        var found = (await PeekAsync(key))?.Value;
+        if (address.Equals(Show(address.GrainId, found)) && await store.ReplaceAsync(key, found, null, cancellation))
             return;
-        do found = await store.GetAsync(key, cancellation);
+        do found = await ReadAsync(key, cancellation);
         while (address.Equals(Show(address.GrainId, found))
-            && !await store.DeleteAsync(key, found!.Revision, cancellation));
+            && !await store.ReplaceAsync(key, found, null, cancellation));
     }
 
     /// <summary>Waits until entries of dead silos are no longer being reused, then deletes the rest.</summary>

@@ -131,6 +131,17 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     public async Task<long?> SetAsync(string key, Value value, WriteOptions? options, CancellationToken cancellation) =>
         Known(key, await TryChangeAsync(key, value, options, cancellation).ConfigureAwait(false))?.Revision;
 
+    /// <summary>Changes a key if it has the expected bytes. For both values, null stands for an absent key.</summary>
+    /// <returns>False if the key holds something else.</returns>
+    /// <exception cref="OrleansException">The change was not applied, or its outcome is unknown.</exception>
+    public async Task<bool> ReplaceAsync(string key, Value? expected, Value? value, CancellationToken cancellation)
+    {
+        var options = expected is null
+            ? WriteOptions.IfAbsent
+            : new() { Condition = Condition.ValueEquals(expected.Bytes.Span) };
+        return Known(key, await TryChangeAsync(key, value, options, cancellation).ConfigureAwait(false)) is not null;
+    }
+
     /// <summary>Sets two keys in one transaction, if the conditions of both hold.</summary>
     /// <returns>Committed with the revision of the first, or ConditionFailed.</returns>
     /// <exception cref="OrleansException">The transaction was not applied, or its outcome is unknown.</exception>

@@ -98,11 +98,9 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
     {
         var (former, current) = (Address(1), Address(2));
         await Subject.Register(former);
-        var client = DispatchProxy.Create<IClientWithReplica, LaggingClient>();
         var key = Assert.Single(await KeysAsync()).Key;
         var stale = hasFormerEntry ? await Store().GetAsync(key, default) : await Store().Client.TryGetAsync("none");
-        (((LaggingClient)client).Store, ((LaggingClient)client).Stale) = (Store().Client, stale);
-        var lagging = Open(Store(client: client));
+        var lagging = WithReplica(stale!);
         await Subject.Register(current, former);
 
         Assert.Equal(hasFormerEntry ? current : null, await lagging.Lookup(Grain()));
@@ -112,6 +110,20 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(current, await Subject.Lookup(Grain()));
         await lagging.Unregister(current);
         Assert.Null(await Subject.Lookup(Grain()));
+    }
+
+    /// <summary>An entry that only one replica has stored shares its revision with the one that was chosen.</summary>
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_stranded_entry_is_not_mistaken_for_the_live_one_with_its_revision(bool replaces)
+    {
+        var (stranded, live) = (Address(1), Address(2));
+        await Subject.Register(live);
+        var revision = Assert.Single(await KeysAsync()).Revision;
+        var returned = WithReplica(new ReadResult.Found(JsonRows.Encode(DirectoryRow.Of(stranded)), revision, null));
+
+        await (replaces ? returned.Register(Address(1), stranded) : returned.Unregister(stranded));
+        Assert.Equal(live, await Subject.Lookup(Grain()));
     }
 
     internal static KeyValueGrainDirectory Open(ProviderStore store) =>
@@ -125,6 +137,14 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
         MembershipVersion = new(51),
     };
 
+    private KeyValueGrainDirectory WithReplica(ReadResult row)
+    {
+        var client = DispatchProxy.Create<IClientWithReplica, LaggingClient>();
+        ((LaggingClient)client).Store = Store().Client;
+        ((LaggingClient)client).Stale = row;
+        return Open(Store(client: client));
+    }
+
     internal interface IClientWithReplica : IKeyValueClient, IHasReplica;
 
     /// <summary>Its replica always gives the same answer.</summary>
@@ -136,7 +156,7 @@ public sealed class DirectoryTests(StoreCluster cluster) : ProviderTest(cluster)
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
             targetMethod!.DeclaringType == typeof(IHasReplica)
-                ? new ValueTask<ReadResult>(Stale!)
+                ? new ValueTask<LocalHint?>(LocalHint.Of(Stale!))
                 : targetMethod.Invoke(Store, args);
     }
 }
