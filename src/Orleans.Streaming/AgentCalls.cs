@@ -55,6 +55,9 @@ internal sealed class AgentCalls : IOutgoingGrainCallFilter, IDisposable
                 await subscriptions.Find(Argument<QualifiedStreamId>(1), Argument<GuidId>(0).Guid)!.Delivery!
                     .RunAsync(call);
             else if (call.MethodName == "UnregisterProducer") await UnregisterAsync(call);
+            else if (call.InterfaceMethod == OrleansInternals.Error
+                && Consumer.IsImplicit(Argument<GuidId>(0).Guid) && !reader.Classes.IsPresent(call.TargetId.Type))
+                call.Result = null; // see Consumer.IsAbsent
             else await SendAsync(call, reader.Stopping);
         }
         catch (Exception) when (reader.Stopping.IsCancellationRequested)

@@ -6,11 +6,17 @@ namespace OrleansKv.Streaming;
 /// <summary>
 /// Calls one subscriber through Orleans' internal stream protocol, by reflection: see <see cref="OrleansInternals"/>.
 /// </summary>
-internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscription)
+internal sealed class Consumer(IGrainFactory grains, SubscriberClasses classes, GrainId grain, Guid subscription)
 {
     public GrainId Grain => grain;
 
     public Guid Subscription => subscription;
+
+    /// <summary>
+    /// Whether this is an implicit subscriber whose class no running silo has. It is not called, because Orleans would
+    /// cache the default placement and directory for a class that it does not know.
+    /// </summary>
+    public bool IsAbsent => !classes.IsPresent(grain.Type) && IsImplicit(subscription);
 
     /// <summary>Whether a subscription is implicit. Orleans marks that in the last byte of its id.</summary>
     public static bool IsImplicit(Guid subscription) => subscription.ToByteArray()[^1] >= 0x80;
@@ -37,9 +43,17 @@ internal sealed class Consumer(IGrainFactory grains, GrainId grain, Guid subscri
 
     /// <summary>
     /// Calls the subscriber outside the agent's context, so that <see cref="AgentCalls"/> does not intercept the call.
+    /// A call to a class that was removed succeeds without effect.
     /// </summary>
     private Task<Task> CallAsync(MethodInfo method, params object?[] arguments) => Task.Run(async () =>
     {
+        if (IsAbsent)
+        {
+            if (classes.IsRemoved(grain.Type)) return Task.FromResult<object?>(null);
+            throw new OrleansException(
+                $"No running silo has the class of {grain}. If it was removed or renamed, delete the application's key "
+                + $"'{SubscriberClasses.KeyOf(grain.Type)}'.");
+        }
         var call = (Task)method.Invoke(
             grains.GetGrain(grain).AsReference(OrleansInternals.Extension),
             [GuidId.GetGuidId(subscription), .. arguments, CancellationToken.None])!;

@@ -59,7 +59,8 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
             // Save the checkpoint first: once the subscriber accepts this batch, it forgets its request for a replay,
             // so a crash would lose the rest.
             _replay = default;
-            await queue.SaveAsync().WaitAsync(queue.Stopping);
+            for (var failures = 1; cursor.IsHeld && !await queue.SaveAsync().WaitAsync(queue.Stopping); failures++)
+                await Task.Delay(queue.Rules.PauseAfter(failures), RealTime.Clock, queue.Stopping);
         }
         if (_streak.Skips(batches[^1].Stored.SentAt))
             await GiveUpAsync(batches, $"Not attempted, because the events before it failed: {_streak.LastError}");
@@ -84,7 +85,8 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         {
             if (batches[0].ContextError is { } unreadable) throw new OrleansException(unreadable);
             // The agent's request can be sent only once, because a grain in this silo clears it after answering.
-            if (isUsed || _answer is not null) return await consumer.DeliverAsync(stream, sent, _answer ?? token);
+            if (isUsed || _answer is not null || consumer.IsAbsent)
+                return await consumer.DeliverAsync(stream, sent, _answer ?? token);
             isUsed = true;
             await call.Invoke();
             return call.Result;

@@ -55,4 +55,15 @@ internal static partial class Log
 
     [LoggerMessage(859, LogLevel.Error, "Deleted the {Count} oldest dead letters below {Prefix}, which is full.")]
     public static partial void LettersDropped(this ILogger logger, int count, string prefix);
+
+    [LoggerMessage(
+        860, LogLevel.Warning,
+        "The implicit subscriber class {Type} is taken as removed, so stream events are no longer kept for it.")]
+    public static partial void SubscriberRemoved(this ILogger logger, GrainType type);
+
+    [LoggerMessage(
+        861, LogLevel.Warning,
+        "The classes of implicit subscribers are not stored yet, so a class whose silos stop may miss events."
+        + " {Reason}")]
+    public static partial void SubscribersNotSaved(this ILogger logger, string reason);
 }

@@ -1,5 +1,7 @@
 using System.Collections;
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
@@ -14,6 +16,10 @@ internal sealed class OrleansInternals : IConfigurationValidator
     private const string Interface = "IStreamConsumerExtension";
     private const string Class = "StreamConsumerExtension";
     private const string ObserversField = "allStreamObservers";
+    private const string Agent = "PersistentStreamPullingAgent";
+    private const string PubSubField = "pubSub";
+    private const string Table = "ImplicitStreamSubscriberTable";
+    private const string Runtime = "IStreamProviderRuntime";
 
     /// <summary>
     /// The required members, each with its expected parameter types, or its type if it is a field or property.
@@ -30,6 +36,9 @@ internal sealed class OrleansInternals : IConfigurationValidator
         ("IPubSubRendezvousGrain", "UnregisterProducer", "QualifiedStreamId, GrainId, CancellationToken"),
         ("DeliveryToken", "Token", "StreamSequenceToken"),
         ("StartPositionToken", "StartPosition", "StreamSubscriptionStartPosition"),
+        (Agent, PubSubField, "IStreamPubSub"),
+        (Table, ".ctor", "GrainBindingsResolver, IEnumerable`1, IServiceProvider"),
+        (Runtime, "PubSub", "StreamPubSubType"),
     ];
 
     private static readonly Assembly Streaming = typeof(IStreamProvider).Assembly;
@@ -51,6 +60,23 @@ internal sealed class OrleansInternals : IConfigurationValidator
     /// <param name="extension">The target of a call of <see cref="Deliver"/>.</param>
     public static bool HasObserver(object extension, GuidId subscription) =>
         ((IDictionary)Observers!.GetValue(extension)!).Contains(subscription);
+
+    /// <summary>
+    /// Creates a second instance of Orleans' pub-sub, which finds implicit subscribers in the given manifest. The
+    /// silo's own instance is left alone, because other stream providers share it.
+    /// </summary>
+    public static object NewPubSub(IClusterManifestProvider manifest, StreamPubSubType type, IServiceProvider services)
+    {
+        var table = ActivatorUtilities.CreateInstance(services, Find(Table)!, new GrainBindingsResolver(manifest));
+        var contract = Find(Runtime)!;
+        var implementation = services.GetRequiredService(contract).GetType();
+        var runtime = ActivatorUtilities.CreateInstance(services, implementation, table);
+        return contract.GetMethod("PubSub")!.Invoke(runtime, [type])!;
+    }
+
+    /// <summary>Makes a pulling agent look up subscribers in the result of <see cref="NewPubSub"/>.</summary>
+    public static void SetPubSub(IGrainContext agent, object pubSub) =>
+        Find(Agent)!.GetField(PubSubField, Any)!.SetValue(agent, pubSub);
 
     /// <param name="find">Returns the type of a name, or null.</param>
     /// <exception cref="OrleansConfigurationException">Something is missing or has changed.</exception>
@@ -75,7 +101,7 @@ internal sealed class OrleansInternals : IConfigurationValidator
 
     private static string? ShapeOf(MemberInfo member) => member switch
     {
-        MethodInfo method => string.Join(", ", method.GetParameters().Select(each => each.ParameterType.Name)),
+        MethodBase method => string.Join(", ", method.GetParameters().Select(each => each.ParameterType.Name)),
         FieldInfo field => field.FieldType.Name,
         PropertyInfo property => property.PropertyType.Name,
         _ => null,

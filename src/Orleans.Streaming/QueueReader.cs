@@ -45,7 +45,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
     private readonly Serializer _serializer;
-    private Task _saving = Task.CompletedTask;
+    private Task<bool> _saving = Task.FromResult(true);
     private Task _trimming = Task.CompletedTask;
 
     /// <summary>The last position that the watch has reported.</summary>
@@ -62,10 +62,12 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     /// <summary>A lower bound for the send times of the unread entries, in Unix milliseconds.</summary>
     private long _readUntil;
 
-    public QueueReader(StoredQueues queues, int queue, RetryRules rules, Serializer serializer, ILogger log)
+    public QueueReader(
+        StoredQueues queues, int queue, RetryRules rules, SubscriberClasses classes, Serializer serializer, ILogger log)
     {
         (Store, Letters) = (new(queues, queue, serializer, log), new(queues, queue, serializer, log));
         (Cache, Rules, Log, _serializer) = (new(Signal, _time, log), rules, log, serializer);
+        Classes = classes;
         _readUntil = Cache.Now;
     }
 
@@ -76,6 +78,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     public QueueLetters Letters { get; }
 
     public RetryRules Rules { get; }
+
+    public SubscriberClasses Classes { get; }
 
     public ILogger Log { get; }
 
@@ -109,6 +113,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         {
             if (!Cache.HasStarted || (!MayHaveNews && Cache.Wanted() is null))
                 await _signal.Reader.ReadAsync(cancellationToken);
+            await Classes.RefreshAsync(cancellationToken);
             if (!await FindHeadAsync(cancellationToken)) return found;
             if (Cache.Wanted() is var (from, to))
                 Cache.Restore(await Store.ReadAsync(from, to, looksAhead: false, cancellationToken));
@@ -155,18 +160,20 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
     public async Task Shutdown(TimeSpan timeout)
     {
         Dispose();
-        if (Cache.HasStarted)
-            await SaveAsync().WaitAsync(Grace, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!Cache.HasStarted) return;
+        Task saving = SaveAsync();
+        await saving.WaitAsync(Grace, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
     /// Saves a checkpoint with the subscribers' current positions, or logs a failure. Concurrent callers share a write.
     /// </summary>
-    public async Task SaveAsync()
+    /// <returns>Whether the checkpoint is stored.</returns>
+    public async Task<bool> SaveAsync()
     {
         await _saving;
         if (_saving.IsCompleted) StartSaving([.. Cache.Subscriptions.Lags]);
-        await _saving;
+        return await _saving;
     }
 
     public void Dispose()
@@ -274,15 +281,18 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         }
     }
 
-    private async Task InBackgroundAsync(Func<Task> work)
+    /// <returns>False if the work failed.</returns>
+    private async Task<bool> InBackgroundAsync(Func<Task> work)
     {
         try
         {
             await Task.Run(work, CancellationToken.None).ConfigureAwait(false);
+            return true;
         }
         catch (Exception e) when (e is not (OperationCanceledException or OutOfMemoryException))
         {
             if (MayLog()) Log.CheckpointNotSaved(Store.Name, e.Message);
+            return false;
         }
     }
 

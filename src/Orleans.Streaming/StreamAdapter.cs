@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Streaming.Diagnostics;
 using Orleans.Streams;
@@ -22,6 +23,8 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
     private HashRingBasedStreamQueueMapper? _mapper;
     private QueueWriter[] _writers = [];
     private AgentEvents? _events;
+    private SubscriberClasses? _classes;
+    private object? _pubSub;
 
     public string Name => name;
 
@@ -40,6 +43,9 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         if (services.GetService<ILocalSiloDetails>() is not { } silo) return this;
         _events = new(name, silo.SiloAddress, OnEvent);
         var stored = services.GetRequiredKeyedService<StoredQueues>(name);
+        _classes = new(stored.Store, services, _log);
+        _pubSub = OrleansInternals.NewPubSub(
+            _classes, services.GetOptionsByName<StreamPubSubOptions>(name).PubSubType, services);
         var unread = new UnreadQueues(
             name, [.. Enumerable.Range(0, count).Select(queue => new QueueStore(stored, queue, _serializer, _log))],
             services.GetRequiredService<SiloWarnings>());
@@ -97,8 +103,9 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         if (_readers.TryGetValue(queue, out var reader) && !reader.HasEnded) return reader;
         reader = new(
             services.GetRequiredKeyedService<StoredQueues>(name), (int)queue.GetNumericId(), new(name, services),
-            _serializer, _log);
+            _classes!, _serializer, _log);
         var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
+        OrleansInternals.SetPubSub(agent, _pubSub!);
         services.GetRequiredService<AgentCalls>().Add(agent, reader);
         return _readers[queue] = reader;
     }
@@ -120,7 +127,7 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
             case StreamingEvents.SubscriptionAttached e:
                 var (reader, grains) = (_readers[QueueOf(e.StreamId)], services.GetRequiredService<IGrainFactory>());
                 if (reader.Cache.Subscriptions.Attach(e.StreamId, e.SubscriptionId) is { } cursor)
-                    cursor.Delivery = new(reader, cursor, new(grains, e.ConsumerGrainId, e.SubscriptionId));
+                    cursor.Delivery = new(reader, cursor, new(grains, _classes!, e.ConsumerGrainId, e.SubscriptionId));
                 break;
             case StreamingEvents.SubscriptionRemoved e:
                 _readers[QueueOf(e.StreamId)].Cache.Subscriptions.Unsubscribe(e.StreamId, e.SubscriptionId);

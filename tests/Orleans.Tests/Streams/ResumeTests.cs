@@ -52,6 +52,27 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
     }
 
     [Fact]
+    public async Task A_replay_waits_while_its_checkpoint_cannot_be_stored()
+    {
+        await RestartAsync();
+        var (inbox, refusals) = (new Inbox(), 0);
+        await inbox.Explicit(Grains).OnNextAsync("1");
+        await UntilAllAreReadAsync(lagging: 0);
+        Cluster.Fault = (context, next) =>
+        {
+            if (context.Request.Method != "PUT" || !context.Request.Path.Value!.Contains("checkpoints")) return next();
+            Interlocked.Increment(ref refusals);
+            context.Request.Headers.IfMatch = "malformed"; // the client does not retry this refusal
+            return next();
+        };
+        await SubscribeAsync(inbox, replays: true);
+        await Poll.UntilAsync("the checkpoint keeps failing", () => Volatile.Read(ref refusals) >= 5);
+        Assert.Empty(inbox.Events);
+        Cluster.Fault = null;
+        await inbox.UntilAsync("1");
+    }
+
+    [Fact]
     public async Task The_part_of_a_checkpoint_that_version_0_4_keeps_covers_a_failing_subscriber()
     {
         await RestartAsync();

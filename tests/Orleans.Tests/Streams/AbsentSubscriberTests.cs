@@ -1,0 +1,85 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Streams;
+using OrleansKv.Streaming;
+
+namespace OrleansKv.Providers.Tests.Streams;
+
+/// <summary>An implicit subscriber whose class no running silo has.</summary>
+/// <remarks>docs/streams.md, Absent subscribers.</remarks>
+[Tier(2)]
+public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(cluster)
+{
+    private const string ClassKey = "cluster/~streams/subscribers/listener";
+
+    [Theory]
+    [InlineData(StreamPubSubType.ExplicitGrainBasedAndImplicit), InlineData(StreamPubSubType.ImplicitOnly)]
+    public async Task Events_from_before_during_and_after_its_absence_are_delivered(StreamPubSubType type)
+    {
+        Action<ISiloBuilder> common = silo => silo.Services
+            .Configure<StreamPubSubOptions>(Inbox.Provider, o => o.PubSubType = type)
+            .Configure<OrleansKvStreamOptions>(Inbox.Provider, o => o.QueueCount = 8);
+        var (waiting, unused) = (Many(() => FailingAt("2")), Many(() => new Inbox()));
+        await RestartAsync(common);
+        await SendAsync(waiting, "1", "2");
+        await Task.WhenAll(waiting.Select(inbox => inbox.UntilAsync("1")));
+
+        await RestartAsync(common + WithoutListener);
+        await SendAsync(unused, "1", "2");
+        await Poll.UntilAsync("all their deliveries have failed", async () =>
+            (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/"))
+            .SelectMany(stored => QueueCheckpoint.Parse(stored.Value!).Lagging ?? [])
+            .Count(lag => lag.Failure?.Error?.Contains("No running silo") is true) == waiting.Length + unused.Length);
+        Assert.NotNull((await Store().GetAsync(ClassKey, default))!.ExpiresAt);
+
+        // Some queues move to the silo that returns, and the others stay.
+        foreach (var inbox in waiting) inbox.Handle = _ => Task.CompletedTask;
+        await StartSiloAsync(common + (silo => silo.AddOrleansKvStreams(Inbox.Provider)));
+        Inbox[] all = [.. waiting, .. unused];
+        await SendAsync(all, "3");
+        await Task.WhenAll(all.Select(inbox => inbox.UntilAsync("3")));
+        Assert.All(all, inbox => Assert.Equal(Inbox.Numbers(1, 3), inbox.Events.Distinct()));
+        await Poll.UntilAsync(
+            "the class is kept", async () => await Store().GetAsync(ClassKey, default) is { ExpiresAt: null });
+
+        static Inbox[] Many(Func<Inbox> create) => [.. Enumerable.Range(0, 8).Select(_ => create())];
+    }
+
+    [Fact]
+    public async Task Its_events_become_dead_letters_until_its_key_is_deleted()
+    {
+        var inbox = new Inbox();
+        await RestartAsync();
+        await SendAsync([inbox], "1");
+        await inbox.UntilAsync("1");
+
+        // Neither of these records may fail the lookups of other subscribers.
+        var gone = new Dictionary<string, string> { ["binding.1.type"] = "stream", ["binding.1.pattern"] = "gone" };
+        var unknown = Value.FromJson(new { type = "listener-unknown", bindings = gone });
+        await Store().SetAsync($"{ClassKey}-unknown", unknown, null, default);
+        await Store().SetAsync($"{ClassKey}-damaged", Value.FromText("?"), null, default);
+        Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(100);
+        await RestartAsync(WithoutListener);
+        await SendAsync([inbox], "2");
+        await UntilAllAreReadAsync(lagging: 0);
+        var letters = Running.Services.GetRequiredKeyedService<IStreamDeadLetters>(Inbox.Provider);
+        var letter = Assert.Single(await letters.ListAsync().ToListAsync());
+        Assert.Equal(["2"], letter.GetEvents<string>());
+        Assert.Contains(ClassKey, letter.Error);
+
+        await Store().DeleteAsync(ClassKey, null, default);
+        await UntilLoggedAsync("class listener is taken as removed");
+        await SendAsync([inbox, new()], "3");
+        await UntilAllAreReadAsync(lagging: 0);
+        Assert.Single(await letters.ListAsync().ToListAsync());
+    }
+
+    private static void WithoutListener(ISiloBuilder silo) =>
+        silo.Services.PostConfigure<GrainTypeOptions>(o => o.Classes.Remove(typeof(Listener)));
+
+    private async Task SendAsync(Inbox[] inboxes, params string[] events)
+    {
+        foreach (var item in events)
+            await Task.WhenAll(inboxes.Select(inbox => inbox.Implicit(Grains).OnNextAsync(item)));
+    }
+}
