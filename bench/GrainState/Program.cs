@@ -31,6 +31,11 @@ if (args is [_, "large" or "large-silo", ..])
     await (args[1] == "large" ? LargeRun.RunAsync(args[0], settings) : LargeSilo.RunAsync(settings));
     return;
 }
+if (args is [_, "return-silo", ..])
+{
+    await ReturnSilo.RunAsync(args[0], settings);
+    return;
+}
 var (rounds, grains) = (settings.GetValue("rounds", 6), settings.GetValue("grains", Busy));
 var turn = TimeSpan.FromSeconds(settings.GetValue("seconds", 3));
 await using var servers = await Servers.StartAsync(args[0]);

@@ -57,9 +57,13 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
         }
     }
 
+    /// <summary>
+    /// Reads a reminder, and settles its key. A grain cannot unregister a reminder that it does not find, and does not
+    /// register one that it finds, so a failed change must not take effect after this read.
+    /// </summary>
     public async Task<ReminderEntry?> ReadRow(
         GrainId grainId, string reminderName, CancellationToken cancellationToken) =>
-        await store.GetAsync(ProviderKeys.Reminder(grainId, reminderName), cancellationToken) is { } found
+        await store.GetSettledAsync(ProviderKeys.Reminder(grainId, reminderName), cancellationToken) is { } found
             ? Show(found.Value, found.Revision)
             : null;
 

@@ -87,6 +87,19 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         Task<ReadResult> ReadAsync() => _client.Value.TryGetAsync(key, null, cancellation);
     }
 
+    /// <summary>
+    /// Reads a key so that a write which only an absent node has stored cannot take effect afterward. A plain read
+    /// leaves that open, so it must not be the reason to skip a change.
+    /// </summary>
+    /// <returns>Null if there is no such key.</returns>
+    public async Task<ReadResult.Found?> GetSettledAsync(string key, CancellationToken cancellation)
+    {
+        // No key reaches this revision, and a failed condition has the current entry chosen (rule R10). Nodes of every
+        // release do that.
+        await DeleteAsync(key, long.MaxValue, cancellation).ConfigureAwait(false);
+        return await GetAsync(key, cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Sets a key, or deletes it if the value is null. The client retries it under one id.</summary>
     /// <returns>Committed, ConditionFailed or Unknown.</returns>
     /// <exception cref="OrleansException">The change was definitely not applied.</exception>

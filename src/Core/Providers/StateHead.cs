@@ -21,6 +21,12 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
     public const string MediaType = "application/vnd.orleanskv.state";
 
     /// <summary>
+    /// The media type of an empty record, which stands for an absent journal or transactional state and gives it a
+    /// revision. Its bytes are a serialized new state, which is how older providers read it.
+    /// </summary>
+    public const string EmptyMediaType = "application/vnd.orleanskv.empty-state";
+
+    /// <summary>
     /// The largest state size that a <see cref="StateHead"/> may declare, in bytes. Bounds what a reader allocates.
     /// </summary>
     public const int LongestState = 256 * 1024 * 1024;
@@ -57,6 +63,9 @@ internal sealed record StateHead(int Length, uint Checksum, Guid Generation, int
     public static string RecordKey(Guid generation) => $"{Applications.Generations}{generation:N}";
 
     public static bool IsPlaceholder(Value value) => value.Equals(Placeholder);
+
+    /// <summary>Whether a value stands for an absent state: a placeholder or an empty record.</summary>
+    public static bool IsNoState(Value value) => value.ContentType == EmptyMediaType || IsPlaceholder(value);
 
     /// <summary>Decodes a <see cref="StateHead"/> from the value under a grain state's key.</summary>
     /// <param name="value">A value whose type is <see cref="MediaType"/>.</param>

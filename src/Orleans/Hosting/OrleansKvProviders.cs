@@ -97,6 +97,7 @@ public static class OrleansKvProviders
                 Former = FormerStorage.Named(options.FormerStorage, s),
                 KeySpace = Checked(options.KeySpace, store(s)),
                 Claims = s.ClaimsOfStorages(),
+                Caller = s.GetRequiredService<IGrainContextAccessor>(),
             };
         }
     }
@@ -134,6 +135,7 @@ public static class OrleansKvProviders
                 Former = FormerStorage.Named(options.FormerStorage, s),
                 KeySpace = Checked(options.KeySpace, store(s)),
                 Claims = s.ClaimsOfStorages(),
+                Caller = s.GetRequiredService<IGrainContextAccessor>(),
             };
         }
     }

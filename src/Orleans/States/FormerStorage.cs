@@ -44,7 +44,10 @@ internal sealed class FormerStorage(string name, IGrainStorage storage, FormerSt
         {
             // A provider that has not started might take every state for absent.
             if (starts.FailureOf(name) is { } failure) throw new OrleansException(failure.Message);
-            await storage.ReadStateAsync(stateName, grain, state, stop).WaitAsync(stop);
+            var reading = storage is KeyValueGrainStorage ours
+                ? ours.ReadAsync(stateName, grain, state, settles: false, stop)
+                : storage.ReadStateAsync(stateName, grain, state, stop);
+            await reading.WaitAsync(stop);
         }
         catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
         {

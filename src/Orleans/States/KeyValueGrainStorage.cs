@@ -19,6 +19,12 @@ internal sealed class KeyValueGrainStorage(
     /// <summary>The most bytes of a serialized state. Every write sends all of it, and holds it in memory.</summary>
     public const int StateBytes = 64 * 1024 * 1024;
 
+    /// <summary>The most attempts of a load. Only another activation that keeps writing can use them up.</summary>
+    private const int LoadAttempts = 8;
+
+    /// <summary>The pause after a load's first conflict. It doubles with each further one.</summary>
+    private static readonly TimeSpan LoadPause = TimeSpan.FromMilliseconds(10);
+
     public StoredStates States { get; } = new(store, timeToLive);
 
     /// <summary>
@@ -34,7 +40,11 @@ internal sealed class KeyValueGrainStorage(
     /// <summary>Detects two storages using the same key; null if the silo has no other storage.</summary>
     public StateClaims? Claims { get; init; }
 
-    public T Deserialize<T>(StoredState state) => serializer.Deserialize<T>(new BinaryData(state.Bytes)) ?? Create<T>();
+    /// <summary>Tells a grain's own load from a read by other code; null outside a silo.</summary>
+    public IGrainContextAccessor? Caller { get; init; }
+
+    public T Deserialize<T>(ReadOnlyMemory<byte> state) =>
+        serializer.Deserialize<T>(new BinaryData(state)) ?? Create<T>();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -45,21 +55,28 @@ internal sealed class KeyValueGrainStorage(
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task ReadStateAsync<T>(
+    public Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        var settles = NeedsSettling(typeof(T)) && Caller?.GrainContext?.GrainId == grainId;
+        return ReadAsync(stateName, grainId, grainState, settles, cancellationToken);
+    }
+
+    /// <summary>Reads a state. After a failure, the caller's object is unchanged.</summary>
+    /// <param name="settles">Whether to ensure that no earlier write can take effect afterward.</param>
+    public async Task ReadAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, bool settles, CancellationToken cancellationToken)
     {
         var row = new Row(stateName, grainId, null, KeySpace);
         try
         {
             if (Claims is not null) await Claims.ClaimAsync(store, row.Key, stateName, grainId, cancellationToken);
-            var stored = await States.ReadAsync(row.Key, cancellationToken);
-            if (stored is null && Former is not null) stored = await MigrateAsync<T>(Former, row, cancellationToken);
-            if (stored is not { } found)
-            {
-                Reset(grainState);
-                return;
-            }
-            (grainState.State, grainState.ETag, grainState.RecordExists) = (Deserialize<T>(found), found.ETag, true);
+            var stored = await FindAsync<T>(row, cancellationToken);
+            var etag = stored?.ETag;
+            if (settles) (stored, etag) = await SettleAsync<T>(row, stored, cancellationToken);
+            grainState.State = stored is { Exists: true, Bytes: var bytes } ? Deserialize<T>(bytes) : Create<T>();
+            grainState.ETag = etag;
+            grainState.RecordExists = stored is { Exists: true };
         }
         catch (Exception e) when (IsFault(e))
         {
@@ -82,20 +99,69 @@ internal sealed class KeyValueGrainStorage(
     private static bool IsFault(Exception e) => e is not (InconsistentStateException or OperationCanceledException);
 
     /// <summary>
+    /// Whether Orleans takes a load of this type as proof that a write which it does not show has failed. A transaction
+    /// manager then reports an abort, and a journal reuses the bit by which it recognizes its next write. The journals'
+    /// types go by name, so that applications need not reference their package.
+    /// </summary>
+    private static bool NeedsSettling(Type state) =>
+        state.IsGenericType && state.GetGenericTypeDefinition().FullName
+            is "Orleans.Transactions.TransactionalStateRecord`1"
+            or "Orleans.EventSourcing.LogStorage.LogStateWithMetaData`1"
+            or "Orleans.EventSourcing.StateStorage.GrainStateWithMetaData`1";
+
+    /// <summary>
+    /// Gives a state that was just read a new revision. A read alone leaves a write open that only an absent node has
+    /// stored, or that is still in transit. Each such write expects an older revision, and so can no longer land.
+    /// </summary>
+    /// <returns>The state, which was read again if it had changed, and its new ETag.</returns>
+    private async Task<(StoredState?, string)> SettleAsync<T>(
+        Row row, StoredState? stored, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            // An absent state needs an empty record. A placeholder would not do, because writers step over it.
+            var (result, etag) = await (stored is { Entry: var entry }
+                ? States.WriteBackAsync(row.Key, entry, cancellation)
+                : States.ChangeAsync(
+                    row.Key, null, Condition.Absent, Serialize(row, new GrainState<T>(Create<T>())), null, cancellation,
+                    isEmpty: true));
+            if (etag is not null) return (stored, etag);
+            if (result is WriteResult.Unknown unknown)
+                throw new OrleansException($"The {row} could not be loaded. Try again. {unknown.Reason}");
+            if (attempt == LoadAttempts)
+                throw new OrleansException($"The {row} could not be loaded, because another writer keeps changing it.");
+            await Task.Delay(LoadPause * (1 << (attempt - 1)), RealTime.Clock, cancellation);
+            stored = await FindAsync<T>(row, cancellation);
+        }
+    }
+
+    /// <summary>Reads a state, after copying it from the former storage if it is only there.</summary>
+    private async Task<StoredState?> FindAsync<T>(Row row, CancellationToken cancellation)
+    {
+        var stored = await States.ReadAsync(row.Key, cancellation);
+        if (stored is { Exists: true } || Former is null) return stored;
+        return await MigrateAsync<T>(Former, row, stored, cancellation);
+    }
+
+    /// <summary>
     /// Copies a state from the former storage, at most once. A permanent marker is written with the copy, so a state
     /// that is later cleared or expires is not copied again.
     /// </summary>
+    /// <param name="stored">The empty record that the copy replaces; null if the key is absent.</param>
     /// <returns>What is stored afterward, by this call or another.</returns>
-    private async Task<StoredState?> MigrateAsync<T>(FormerStorage former, Row row, CancellationToken cancellation)
+    private async Task<StoredState?> MigrateAsync<T>(
+        FormerStorage former, Row row, StoredState? stored, CancellationToken cancellation)
     {
         while (await store.GetAsync(row.Marker, cancellation) is null)
         {
             var old = new GrainState<T>(Create<T>());
-            if (!await former.ReadAsync(row.Name, row.Grain, old, cancellation)) return null;
+            if (!await former.ReadAsync(row.Name, row.Grain, old, cancellation)) return stored;
             var bytes = Serialize(row, old);
-            _ = Deserialize<T>(new(bytes, "")); // an unreadable copy must not take the place of the original
-            await States.ChangeAsync(row.Key, null, Condition.Absent, bytes, row.Marker, cancellation);
-            if (await States.ReadAsync(row.Key, cancellation) is { } copy) return copy;
+            _ = Deserialize<T>(bytes); // an unreadable copy must not take the place of the original
+            var seen = row with { ETag = stored?.ETag };
+            await States.ChangeAsync(row.Key, seen.ETag, seen.Condition, bytes, row.Marker, cancellation);
+            stored = await States.ReadAsync(row.Key, cancellation);
+            if (stored is { Exists: true }) return stored;
         }
         return await States.ReadAsync(row.Key, cancellation);
     }
@@ -134,20 +200,18 @@ internal sealed class KeyValueGrainStorage(
         // Mark the state as migrated, or the next read would bring it back from the former storage. Skip that if the
         // caller has an ETag but nothing is stored: the clear will fail, and must not hide the former state.
         if (Former is not null && await store.GetAsync(row.Marker, cancellation) is null
-            && (row.Condition == Condition.Absent || await RevisionAsync(row, cancellation) is not null))
+            && (row.Condition == Condition.Absent || await HasRecordAsync(row, cancellation)))
             await store.SetAsync(row.Marker, StoredStates.Marker, null, cancellation);
         if (row.Condition != Condition.Absent)
             row.Check((await States.ChangeAsync(row.Key, row.ETag, row.Condition, null, null, cancellation)).Result);
-        else if (await RevisionAsync(row, cancellation) is { } revision)
-            throw row.Conflict(revision);
+        else if (await store.GetSettledAsync(row.Key, cancellation) is { } found && !StateHead.IsNoState(found.Value))
+            throw row.Conflict(found.Revision);
         Reset(state);
     }
 
-    /// <returns>Null if no state is stored here.</returns>
-    private async Task<long?> RevisionAsync(Row row, CancellationToken cancellation) =>
-        await store.GetAsync(row.Key, cancellation) is { } found && !StateHead.IsPlaceholder(found.Value)
-            ? found.Revision
-            : null;
+    /// <summary>Whether the key holds something that has an ETag: a state or an empty record.</summary>
+    private async Task<bool> HasRecordAsync(Row row, CancellationToken cancellation) =>
+        await store.GetAsync(row.Key, cancellation) is { } found && !StateHead.IsPlaceholder(found.Value);
 
     private ReadOnlyMemory<byte> Serialize<T>(Row row, IGrainState<T> state)
     {

@@ -27,8 +27,8 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         async ValueTask<(bool, StoredGrain<T>, int)> OpenAsync(GrainId id, KeyEntry entry)
         {
             var found = new ReadResult.Found(entry.Value!, entry.Revision, entry.ExpiresAt, true);
-            return await storage.States.OpenAsync(entry.Key, found, cancellationToken) is { } state
-                ? (true, new(id, storage.Deserialize<T>(state), state.ETag), state.Bytes.Length)
+            return await storage.States.OpenAsync(entry.Key, found, cancellationToken) is { Exists: true } state
+                ? (true, new(id, storage.Deserialize<T>(state.Bytes), state.ETag), state.Bytes.Length)
                 : default;
         }
     }
@@ -78,10 +78,9 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         var (items, unlisted, bytes) = (new List<T>(), new List<string>(), 0L);
         while (true)
         {
-            // Values are always fetched: only the value distinguishes a state from the placeholder of an unfinished
-            // write.
+            // Values are always fetched: only the value distinguishes a state from a placeholder or an empty record.
             var page = await store.ListPageAsync(query, cancellation);
-            foreach (var entry in page.Entries.Where(entry => !StateHead.IsPlaceholder(entry.Value!)))
+            foreach (var entry in page.Entries.Where(entry => !StateHead.IsNoState(entry.Value!)))
             {
                 if (entry.Key[query.Prefix.Length..].Split('/') is not [var key, var state]) continue;
                 if (!query.Includes(entry.Key) || state != (name ?? state)) continue;

@@ -43,7 +43,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// </summary>
     public static Value Marker { get; } = Value.FromText("");
 
-    /// <returns>Null if there is no state.</returns>
+    /// <returns>Null if there is neither a state nor an empty record.</returns>
     public async Task<StoredState?> ReadAsync(string key, CancellationToken cancellation) =>
         await OpenAsync(key, await store.GetAsync(key, cancellation), cancellation);
 
@@ -55,11 +55,11 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         while (found is not null && !StateHead.IsPlaceholder(found.Value))
         {
             if (found.Value.ContentType != StateHead.MediaType)
-                return new(found.Value.Bytes, ProviderKeys.ETag(found.Revision));
+                return new(found.Value.Bytes, ProviderKeys.ETag(found.Revision), found);
             var head = StateHead.Of(found.Value) ?? throw new OrleansException(
                 $"The large state '{key}' has an unknown format: it was changed, or written by a newer OrleansKv.");
             if (await ReadChunksAsync(head, cancellation) is { } chunks && head.Unpack(chunks) is { } state)
-                return new(state, ETagOf(key, found.Revision, head));
+                return new(state, ETagOf(key, found.Revision, head), found);
             var again = await store.GetAsync(key, cancellation);
             found = again?.Revision != found.Revision
                 ? again
@@ -76,11 +76,12 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// </param>
     /// <param name="state">The serialized state; null deletes it.</param>
     /// <param name="marker">A key that must be absent, and is created together with the state; null: none.</param>
+    /// <param name="isEmpty">Whether to store the state as an empty record, unless it is a large one.</param>
     /// <returns>Committed with the new ETag, ConditionFailed or Unknown.</returns>
     /// <exception cref="OrleansException">The state was definitely not changed.</exception>
     public async Task<(WriteResult Result, string? ETag)> ChangeAsync(
         string key, string? etag, Condition expected, ReadOnlyMemory<byte>? state, string? marker,
-        CancellationToken cancellation)
+        CancellationToken cancellation, bool isEmpty = false)
     {
         var room = marker is null ? Limits.ValueBytes : BytesBesideMarker;
         var (head, chunks) = state?.Length > room ? StateHead.Pack(state.Value.Span) : default;
@@ -94,7 +95,7 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
             }
             else
             {
-                var value = head?.ToValue() ?? (state is { } small ? ValueOf(small) : null);
+                var value = head?.ToValue() ?? (state is { } small ? ValueOf(small, isEmpty) : null);
                 result = await SwapAsync(key, expected, value, marker, cancellation);
             }
             if (result is WriteResult.Committed committed)
@@ -107,6 +108,20 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
             if (await SameStateAsync(key, etag, expected, failed, cancellation) is not { } next) return (result, null);
             expected = next;
         }
+    }
+
+    /// <summary>
+    /// Writes a state's key back as it was read, with its expiry and without its chunks. Every pending write of the
+    /// state then fails for good, whereas its writer would retry after a <see cref="FenceAsync"/>.
+    /// </summary>
+    /// <returns>Committed with the new ETag, ConditionFailed or Unknown.</returns>
+    public async Task<(WriteResult Result, string? ETag)> WriteBackAsync(
+        string key, ReadResult.Found entry, CancellationToken cancellation)
+    {
+        var unchanged = WriteOptions.IfRevision(entry.Revision) with { ExpiresAt = entry.ExpiresAt };
+        var result = await store.TryChangeAsync(key, entry.Value, unchanged, cancellation);
+        var head = entry.Value.ContentType == StateHead.MediaType ? StateHead.Of(entry.Value) : null;
+        return (result, result is WriteResult.Committed committed ? ETagOf(key, committed.Revision, head) : null);
     }
 
     /// <summary>
@@ -138,8 +153,8 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
         }
     }
 
-    private static Value ValueOf(ReadOnlyMemory<byte> state) =>
-        new(state, IsJson(state.Span) ? Value.Json : Value.Binary);
+    private static Value ValueOf(ReadOnlyMemory<byte> state, bool isEmpty) =>
+        new(state, isEmpty ? StateHead.EmptyMediaType : IsJson(state.Span) ? Value.Json : Value.Binary);
 
 #pragma warning disable RS0030 // it must differ from those of all other silos
     private static Guid NewGeneration() => Guid.NewGuid();
@@ -268,4 +283,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
 
 /// <summary>A serialized grain state with its ETag.</summary>
 /// <param name="Bytes">The serializer's output, uncompressed.</param>
-internal readonly record struct StoredState(ReadOnlyMemory<byte> Bytes, string ETag);
+/// <param name="Entry">What the state's key holds.</param>
+internal readonly record struct StoredState(ReadOnlyMemory<byte> Bytes, string ETag, ReadResult.Found Entry)
+{
+    /// <summary>False for an empty record, which only gives an absent state an ETag.</summary>
+    public bool Exists => !StateHead.IsNoState(Entry.Value);
+}

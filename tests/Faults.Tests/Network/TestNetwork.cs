@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net.Sockets;
 
@@ -99,6 +100,15 @@ internal sealed class TestNetwork : Surroundings, IDisposable
 
     private static int Index(string host) => Names.IndexOf(host, StringComparison.Ordinal);
 
+    /// <summary>Whether an IPv4 packet is TCP from or to one of the ports.</summary>
+    private static bool UsesAny(ReadOnlySpan<byte> packet, int[]? ports)
+    {
+        if (ports is null || packet[9] != (byte)ProtocolType.Tcp) return false;
+        var segment = packet[(4 * (packet[0] & 0xF))..];
+        return ports.Contains(BinaryPrimitives.ReadUInt16BigEndian(segment))
+            || ports.Contains(BinaryPrimitives.ReadUInt16BigEndian(segment[2..]));
+    }
+
     private static Tunnel MakeCard(int host)
     {
         var card = new Tunnel("kv0");
@@ -139,7 +149,7 @@ internal sealed class TestNetwork : Surroundings, IDisposable
 
     private void Pass(Span<byte> packet, Tunnel to, Wire wire)
     {
-        if (wire.IsCut || Chance(wire.Loss)) return;
+        if (wire.IsCut || UsesAny(packet, wire.CutPorts) || Chance(wire.Loss)) return;
         if (wire.Delay == default) to.Write(packet);
         else _later.Add(to, packet, wire.Delay + (wire.Jitter * ((2 * Dice()) - 1)));
     }

@@ -8,4 +8,7 @@ internal readonly record struct Wire(bool IsCut, TimeSpan Delay, TimeSpan Jitter
 
     /// <summary>The bandwidth, which all limited wires to the same host share; 0: unlimited.</summary>
     public int BytesPerSecond { get; init; }
+
+    /// <summary>The TCP ports whose packets are all lost, whether they are from or to such a port.</summary>
+    public int[]? CutPorts { get; init; }
 }

@@ -54,6 +54,8 @@ public interface ILedgerGrain : IGrainWithStringKey
 
     [Transaction(TransactionOption.CreateOrJoin)]
     Task<long> AddAsync(long amount);
+
+    Task ActivateAsync();
 }
 
 public sealed class LedgerGrain([TransactionalState("balance")] ITransactionalState<Balance> balance)
@@ -66,4 +68,6 @@ public sealed class LedgerGrain([TransactionalState("balance")] ITransactionalSt
     }
 
     public Task<long> AddAsync(long amount) => balance.PerformUpdate(state => state.Amount += amount);
+
+    public Task ActivateAsync() => Task.CompletedTask;
 }
