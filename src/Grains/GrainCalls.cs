@@ -28,8 +28,8 @@ internal sealed class GrainCalls(
     public void Propose(ActiveKey activeKey, ProposerCall proposal) =>
         Send(activeKey.Key, activeKey.Grain, proposal, static (grain, proposal) => grain.Propose(new(proposal)));
 
-    public void Read(ActiveKey activeKey, IGrainRead read) =>
-        Send(activeKey.Key, activeKey.Grain, read, static (grain, read) => grain.Read(new(read)));
+    public void Read(Key key, ActiveKey? activeKey, IGrainRead read) =>
+        Send(key, activeKey?.Grain, read, static (grain, read) => grain.Read(new(read)));
 
     public void Activate(Key key) => Send(key, null, key, static (grain, _) => grain.Activate());
 

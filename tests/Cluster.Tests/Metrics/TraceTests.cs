@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using System.Diagnostics;
+using System.Net.Http.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,7 +42,7 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
             key = Cluster.NewKey(Cluster.Nodes[1].Id);
             var client = services.GetRequiredService<IKeyValueClient>();
             await client.SetAsync(key, 1);
-            await client.SetAsync(key, 2); // the first change had no grain
+            await client.SetAsync(key, 2); // the first change may have needed a prepare
             return false;
         }, state: () => string.Join(", ", all.Select(span => $"{span.DisplayName} {NodeOf(span)}")));
         var roots = spans.All.Where(span => span.ParentSpanId == default && span.Source.Name != HttpClientSource);
@@ -55,8 +56,8 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
     }
 
     [Theory]
-    [InlineData(0, "A"), InlineData(1, "B")]
-    public async Task An_HTTP_get_of_a_key_that_is_read_again_reaches_its_grain(int owner, string name)
+    [InlineData("PUT", 0, "A"), InlineData("PUT", 1, "B"), InlineData("GET", 0, "A"), InlineData("GET", 1, "B")]
+    public async Task The_first_HTTP_put_or_get_of_a_key_reaches_its_grain(string method, int owner, string name)
     {
         var (spans, key) = (new Spans(), Cluster.NewKey(Cluster.Nodes[owner].Id));
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
@@ -64,20 +65,17 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         await using var api = await StartApiAsync(Cluster.Nodes[0]);
         using var http = new HttpClient { BaseAddress = new(api.Urls.First()) };
 
-        (await http.GetAsync(key)).Dispose();
-        Assert.Empty(await Cluster.ActivationsAsync(key));
-        await Poll.UntilAsync("a grain answers", async () =>
-        {
-            (await http.GetAsync(key)).Dispose();
-            return spans.All.Any(span => span.DisplayName == "grain");
-        });
+        using var request = new HttpRequestMessage(new(method), key);
+        if (method == "PUT") request.Content = JsonContent.Create(new { value = "hello" });
+        await SiloCluster.RefillActivationsAsync();
+        (await http.SendAsync(request)).Dispose();
 
+        string[] way = (method, name) is ("PUT", "B")
+            ? ["grain B", "owner B", "forward B", "PUT "]
+            : [$"grain {name}", $"{method} "];
+        await Poll.UntilAsync("the trace leads to the grain", () => spans.All.Any(last =>
+            Ancestors(last, spans.All).Select(span => $"{span.DisplayName} {NodeOf(span)}").SequenceEqual(way)));
         Assert.Equal([Cluster.Nodes[owner]], await Cluster.ActivationsAsync(key));
-        var grain = spans.All.First(span => span.DisplayName == "grain");
-        await Poll.UntilAsync("the get has ended", () => Ancestors(grain, spans.All).Count() == 2);
-        Assert.Equal(
-            [$"grain {name}", "GET "],
-            Ancestors(grain, spans.All).Select(span => $"{span.DisplayName} {NodeOf(span)}"));
     }
 
     [Fact]
@@ -87,7 +85,7 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
             .AddSource(OrleansKvDiagnostics.ActivitySourceName).AddInMemoryExporter(spans).Build();
 
-        await Cluster.Store.Client.SetAsync(key, 0); // the first change has no grain
+        await SiloCluster.RefillActivationsAsync();
         await Cluster.Store.Client.SetAsync(key, 1);
         await Cluster.Client.GetGrain<IKeyGrain>(key).IncrementAsync();
 

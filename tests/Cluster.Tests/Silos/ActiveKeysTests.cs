@@ -21,7 +21,7 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
         foreach (var (turn, text) in new[] { "first", "second" }.Index())
             await Parallel.ForEachAsync(keys, Eight, async (key, _) =>
             {
-                // The second change of a turn activates the grain.
+                // Even in this flood, the second change of a turn activates the grain.
                 for (var change = 0; change < 2; change++)
                 {
                     var known = revisions.TryGetValue(key, out var at) ? Condition.At(at) : Condition.Absent;
@@ -35,13 +35,26 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
     }
 
     [Fact]
-    public async Task A_key_gets_its_grain_with_its_second_change()
+    public async Task A_key_gets_its_grain_with_its_first_change()
     {
         var key = Cluster.NewKey();
+        await SiloCluster.RefillActivationsAsync();
         await Cluster.Store.Client.SetStringAsync(key, "first");
-        Assert.Empty(await Cluster.ActivationsAsync(key));
-        await Cluster.Store.Client.SetStringAsync(key, "second");
         Assert.Equal([Cluster.Owner(key)], await Cluster.ActivationsAsync(key));
+    }
+
+    [Fact]
+    public async Task A_scan_evicts_no_busy_key()
+    {
+        var owner = Cluster.Nodes[0];
+        var key = Cluster.NewKey(owner.Id);
+        await owner.SetThroughGrainAsync(key, "busy");
+        for (var i = 0; i < Many; i++)
+        {
+            await owner.TextAsync(Cluster.NewKey(owner.Id));
+            Assert.True(owner.Host.Proposers.Cache.Contains(Key.From(key)));
+            if (i % 10 == 0) await owner.TextAsync(key);
+        }
     }
 
     [Fact]

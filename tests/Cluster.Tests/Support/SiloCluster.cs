@@ -97,6 +97,11 @@ public sealed class SiloCluster : IAsyncLifetime
     public Task ReplicatedAsync(params IEnumerable<string> keys) =>
         Convergence.WaitAsync([.. Running.Select(node => node.Host.Replica.Store)], keys);
 
+    /// <summary>
+    /// Lets each silo earn ten activations, since an earlier test may have used up its budget. Only time refills that.
+    /// </summary>
+    public static Task RefillActivationsAsync() => Task.Delay(100);
+
     /// <summary>Where a key's grain is active now, over all silos.</summary>
     public async Task<IReadOnlyList<SiloNode>> ActivationsAsync(string key)
     {

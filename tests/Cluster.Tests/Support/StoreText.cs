@@ -14,7 +14,7 @@ internal static class StoreText
         this SiloNode node, string key, string value, Condition condition = default) =>
         node.ChangeAsync(key, Change.Set(NewId(), Of(value), condition));
 
-    /// <summary>Sets a key twice, because the first change of an idle key activates no grain.</summary>
+    /// <summary>Sets a key twice, because the first change activates no grain after a flood of idle keys.</summary>
     public static async Task<WriteResult> SetThroughGrainAsync(this SiloNode node, string key, string value)
     {
         await node.SetAsync(key, value);

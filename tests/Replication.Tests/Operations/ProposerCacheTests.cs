@@ -103,10 +103,11 @@ public sealed class ProposerCacheTests : IDisposable
     }
 
     [Fact]
-    public async Task Only_the_second_change_of_an_idle_key_calls_its_grain_and_it_finds_the_term_of_the_first()
+    public async Task Beyond_the_budget_only_the_second_change_calls_the_grain_and_finds_the_term_of_the_first()
     {
         var grains = new FakeGrains("A") { Works = true };
         _proposers.Attach(grains);
+        for (var i = 0; i < ActivationBudget.PerSecond; i++) Assert.True(_proposers.Activations.TryTake());
         for (var i = 0; i < 100; i++) await SetAsync($"k{i}", "first");
         Assert.Equal(0, grains.Proposals);
 
@@ -114,6 +115,21 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.Equal(new WriteResult.Committed(2, false), (await SetAsync("k99", "second")).Result);
         Assert.Equal(1, grains.Proposals);
         Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
+    }
+
+    [Fact]
+    public async Task First_changes_call_their_grains_within_a_budget_that_refills_up_to_one_second()
+    {
+        var grains = new FakeGrains("A") { Works = true };
+        _proposers.Attach(grains);
+        await _proposers.ProposeAsync(Key.From("bulk"), _bench.Set("a") with { IsBulk = true }, Deadline).Soon();
+        Assert.Equal(0, grains.Proposals);
+        foreach (var (pause, total) in new[] { (0, 100), (200, 120), (5000, 220) })
+        {
+            _bench.Pass(pause);
+            for (var i = 0; i < 150; i++) await SetAsync($"k{pause}-{i}", "first");
+            Assert.Equal(total, grains.Proposals);
+        }
     }
 
     [Theory]

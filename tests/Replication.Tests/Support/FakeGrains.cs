@@ -34,7 +34,8 @@ internal sealed class FakeGrains(string silos) : IKeyGrains
         if (proposal.Change is not null) First.TrySetResult(proposal);
     }
 
-    public void Read(ActiveKey activeKey, IGrainRead read) => activeKey.Read(read);
+    /// <summary>Loses the get of an idle key, which its replica then answers.</summary>
+    public void Read(Key key, ActiveKey? activeKey, IGrainRead read) => activeKey?.Read(read);
 
     public void Activate(Key key)
     {

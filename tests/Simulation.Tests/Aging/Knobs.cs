@@ -4,6 +4,7 @@ using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Histories;
 using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Watching;
@@ -65,6 +66,7 @@ internal static class Knobs
         Throttle(typeof(Limits), "ReplicaQueue", 4, 16),
         Throttle(typeof(Limits), "PeerQueue", 8, 16),
         Throttle(typeof(WaitingOperations), "most", 4, 16),
+        Size(typeof(ActivationBudget), "PerSecond", 1, 2) with { Gate = "next > now + SecondMilliseconds" },
 
         // Watches
         Size(typeof(ChangeFeed), "Capacity", 2, 8),

@@ -94,7 +94,7 @@ internal static class OwnerScenarios
         var key = KeyOf(s, s.B);
         s.World.HidesChanges = true;
         s.Put(key, 0);
-        s.Put(key, 1); // the second change activates the grain
+        s.Put(key, 1);
         s.Pass(20);
         Expect("1", s.Get(key), "the first value");
         var second = new Entry(1, 9, Attempt.ValueOf(2), 0, 9, []);
@@ -107,7 +107,6 @@ internal static class OwnerScenarios
         foreach (var key in new[] { KeyOf(s, s.A), KeyOf(s, s.B) })
         {
             s.Put(key, 0);
-            s.Put(key, 0); // the second change activates the grain
             var (rounds, byGrain) = (Rounds(s), GrainGets(s.A));
             var puts = Enumerable.Range(1, 200).Select(value => s.BeginPut(key, value)).ToList();
             for (var i = 0; i < 10; i++) s.Get(key);

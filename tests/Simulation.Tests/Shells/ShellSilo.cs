@@ -36,7 +36,7 @@ internal sealed class ShellSilo : IKeyGrains
     public void Propose(ActiveKey activeKey, ProposerCall proposal) =>
         Call(activeKey.Key, grain => grain.Propose(proposal));
 
-    public void Read(ActiveKey activeKey, IGrainRead read) => Call(activeKey.Key, grain =>
+    public void Read(Key key, ActiveKey? activeKey, IGrainRead read) => Call(key, grain =>
     {
         _world.GrainReads++;
         grain.Read(read);

@@ -16,7 +16,8 @@ public interface IKeyGrains
     void Propose(ActiveKey activeKey, ProposerCall proposal);
 
     /// <summary>Has the grain of the key call <see cref="ActiveKey.Read"/>.</summary>
-    void Read(ActiveKey activeKey, IGrainRead read);
+    /// <param name="activeKey">The key's state if its grain is active; otherwise null.</param>
+    void Read(Key key, ActiveKey? activeKey, IGrainRead read);
 
     /// <summary>Activates the grain of the key where placement puts it.</summary>
     void Activate(Key key);

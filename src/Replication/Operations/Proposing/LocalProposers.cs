@@ -5,9 +5,9 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Takes an operation to the key's proposer on this node: through the key's grain if the key is in use and the silo is
-/// up, otherwise directly. If the grain does not begin a call in time, this node takes the call back, so a silo that
-/// fails costs no outcome.
+/// Takes an operation to the key's proposer on this node: through the key's grain, or directly for bulk work, in a
+/// flood of idle keys and while the silo is down. If the grain does not begin a call in time, this node takes the call
+/// back, so a silo that fails costs no outcome.
 /// </summary>
 public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
 {
@@ -21,6 +21,9 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     public IKeyGrains? Grains => _grains;
 
     public ProposerCache Cache => cache;
+
+    /// <summary>Limits the grains that the first get or change of an idle key activates.</summary>
+    internal ActivationBudget Activations { get; } = new(cluster);
 
     /// <summary>Limits concurrent writes of keys with large histories; null: no limit.</summary>
     internal HistoryBudget? Budget { get; init; }
@@ -67,9 +70,10 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         // A one-off operation does not mean that the key is in use, so it leaves nothing in the cache.
         var isOneOff = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
 
-        // An activation costs more than a write, and evicts another grain. So the first change of an idle key only
-        // leaves its proposer in the cache, and the change that finds it there activates the grain. A lock never does.
-        var activates = !isOneOff && call.Step is not LockStep.Take && cache.Contains(key);
+        // Beyond the budget, the first change of an idle key only leaves its proposer in the cache, and the change that
+        // finds it there activates the grain. A lock never does.
+        var activates = grains is not null && !isOneOff && call.Step is not LockStep.Take
+            && (cache.Contains(key) || (call.Change is not null && Activations.TryTake()));
         var isKeptByGrain = grains is not null && (activates || cache.FindActive(key) is not null);
         var activeKey = cache.Rent(key, keeps: !isOneOff && !isKeptByGrain);
         try

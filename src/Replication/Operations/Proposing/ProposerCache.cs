@@ -9,10 +9,10 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// entry, and evicting the entry deactivates the grain. An evicted proposer parks its term (rule R12).
 /// </summary>
 /// <remarks>
-/// The policy is a variant of 2Q. A key that is written enters a short FIFO queue. It is promoted to the main queue if
-/// it is used again there, or soon after its eviction. A key that is read enters the main queue with its second read,
-/// so a scan evicts nothing. The main queue is a clock: its oldest key is evicted unless it was used since its last
-/// turn.
+/// The policy is a variant of 2Q. A new entry joins a short FIFO queue, so the keys of a scan evict each other. It is
+/// promoted to the main queue if it is used again there, or soon after its eviction. A key that is read without a grain
+/// enters the main queue with its second read. The main queue is a clock: its oldest key is evicted unless it was used
+/// since its last turn.
 /// </remarks>
 /// <param name="capacity">In bytes.</param>
 public sealed class ProposerCache(ClusterContext cluster, Replica own, long capacity)

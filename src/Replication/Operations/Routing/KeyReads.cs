@@ -8,8 +8,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers if it
-/// is active (rule R123).
+/// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers
+/// (rule R123).
 /// </summary>
 /// <remarks>
 /// Gets do not share reads: on a busy key the accepts take most of the time, even with nine gets for each put.
@@ -38,8 +38,9 @@ internal sealed class KeyReads(
     /// <summary>Answers the get of a peer that takes this node for the owner.</summary>
     public void Answer(PeerRequest.GrainRead request, Action<PeerReply> reply)
     {
-        if (local.Grains is { } grains && FindActive(grains, request.Read.Key) is { } activeKey)
-            grains.Read(activeKey, new PeerRead(request, reply));
+        var key = request.Read.Key;
+        if (local.Grains is { } grains && UsesGrain(grains, key, out var activeKey))
+            grains.Read(key, activeKey, new PeerRead(request, reply));
         else
             cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
@@ -52,23 +53,27 @@ internal sealed class KeyReads(
         if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline);
         var owner = owners.OwnerOf(key);
         if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner);
-        if (local.Grains is not { } grains || FindActive(grains, key) is not { } activeKey)
+        if (local.Grains is not { } grains || !UsesGrain(grains, key, out var activeKey))
             return QuorumRead.RunAsync(cluster, key, deadline);
         var read = QuorumRead.ForOwnGrain(cluster, key, deadline);
-        grains.Read(activeKey, read);
+        grains.Read(key, activeKey, read);
         return read.Task;
     }
 
     /// <summary>
-    /// Finds the state of the key's grain. The second read of an idle key activates its grain, and does not wait for
-    /// that.
+    /// Decides whether the key's grain answers a get: it does if it is active, or the budget allows its activation.
+    /// Otherwise the second read of an idle key activates the grain, and does not wait for that.
     /// </summary>
-    /// <returns>Null if the grain is not active.</returns>
-    private ActiveKey? FindActive(IKeyGrains grains, Key key)
+    /// <param name="activeKey">The key's state if its grain is active.</param>
+    private bool UsesGrain(IKeyGrains grains, Key key, out ActiveKey? activeKey)
     {
-        if (local.Cache.FindActive(key) is { } activeKey) return activeKey;
+        activeKey = local.Cache.FindActive(key);
+        if (activeKey is not null) return true;
+
+        // A peer may take this node for the owner while placement does not. A grain elsewhere could not answer.
+        if (!key.IsVital && local.Activations.TryTake() && owners.OwnerOf(key) == cluster.Self) return true;
         if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
-        return null;
+        return false;
     }
 
     /// <summary>A peer's get at the grain. An entry that the peer has is not sent, and none is sent twice.</summary>
