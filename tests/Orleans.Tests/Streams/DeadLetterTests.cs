@@ -101,7 +101,8 @@ public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
         var events = new StoredEvents(StreamId.Create("any", 1), 1, new byte[1000], null);
         var batches = Enumerable.Range(8, 4).Select(n => new EventBatch(Serializer) { Stored = events, Sequence = n })
             .ToArray();
-        foreach (var batch in batches) await letters.AddAsync(batch, new(null!, null!, Grain(), Guid.Empty), "", default);
+        foreach (var batch in batches)
+            await letters.AddAsync(batch, new(null!, null!, Grain(), Guid.Empty), "", default);
         await letters.TrimAsync(default);
         Assert.Equal((2, 2), (letters.Count, (await KeysAsync()).Count));
         Assert.True(await letters.HasAllAsync(batches[2..], Guid.Empty, default));
