@@ -9,8 +9,8 @@ internal static class OwnerScenarios
     public static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
         AVerdictAloneMovesAKey, ANodeWithoutItsSiloFollowsItsPeers, WithoutAnySiloAllVotersOwnKeys,
-        AnUnreachableOwnerIsSkipped, TheThirdReadIsAnsweredByTheGrain, AGrainComparesItsValueWithItsReplica,
-        AGetOfAKeyThatIsBeingWrittenTakesOneRound,
+        AnUnreachableOwnerIsSkipped, TheFirstReadIsAnsweredByTheGrain, AGrainComparesItsValueWithItsReplica,
+        AGetOfAKeyThatIsBeingWrittenTakesOneRound, InAFloodTheThirdReadIsAnsweredByTheGrain,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -72,7 +72,25 @@ internal static class OwnerScenarios
         Expect(s.A.Host.Owners.OwnerOf(key), Proposer(s, key), "the proposer");
     }
 
-    private static void TheThirdReadIsAnsweredByTheGrain(TransactionScript s)
+    private static void TheFirstReadIsAnsweredByTheGrain(TransactionScript s)
+    {
+        foreach (var owner in new[] { s.A, s.B })
+        {
+            var (key, before) = (KeyOf(s, owner), GrainGets(s.A));
+            s.Deliver(new Request.Accept(key, 1, new(999, s.C.Id, 1, 1), new(1, 5, Attempt.ValueOf(3), 0, 0, [])));
+            Expect(("3", before + 1), (s.Get(key), GrainGets(s.A)), "the first read");
+        }
+    }
+
+    /// <summary>Empties a node's budget just as it has earned an activation, so that the next is 10 ms away.</summary>
+    private static void UseUpActivations(TransactionScript s, ShellNode node)
+    {
+        var budget = node.Host!.Proposers.Activations;
+        while (budget.TryTake()) continue;
+        while (!budget.TryTake()) s.Pass(1);
+    }
+
+    private static void InAFloodTheThirdReadIsAnsweredByTheGrain(TransactionScript s)
     {
         foreach (var owner in new[] { s.A, s.B })
         {
@@ -80,6 +98,7 @@ internal static class OwnerScenarios
             s.Deliver(new Request.Accept(key, 1, new(999, s.C.Id, 1, 1), new(1, 5, Attempt.ValueOf(3), 0, 0, [])));
             foreach (var (read, isActive) in new[] { (1, false), (2, true) })
             {
+                UseUpActivations(s, owner);
                 Expect("3", s.Get(key), $"read {read}");
                 s.Pass(10);
                 Expect((isActive, before), (owner.Host!.Proposers.Cache.Contains(key), GrainGets(s.A)), $"read {read}");
