@@ -26,8 +26,8 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
         var letter = Decode(KeyOf(id), found.Value);
         if (!toAllSubscribers && !await IsSubscribedAsync(letter))
             throw new InvalidOperationException(
-                $"The subscription of {letter.Subscriber} to the stream {letter.Batch.StreamId} no longer exists, or no "
-                + "running silo has its class. Start such a silo, send the dead letter with "
+                $"The subscription of {letter.Subscriber} to the stream {letter.Batch.StreamId} no longer exists, or "
+                + "no running silo has its class. Start such a silo, send the dead letter with "
                 + $"{nameof(toAllSubscribers)}, or delete it.");
         var adapter = (StreamAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(provider);
         Guid? recipient = toAllSubscribers ? null : letter.Subscription;
