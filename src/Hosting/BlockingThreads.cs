@@ -17,6 +17,9 @@ internal sealed class BlockingThreads(string name, int maxThreads)
     /// <summary>How long a thread waits for work before it ends.</summary>
     public TimeSpan IdleLifetime { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Starts a thread. Tests replace it with one that fails.</summary>
+    public Action<Thread> Start { get; init; } = thread => thread.UnsafeStart();
+
     public void Run(Action work)
     {
         lock (_waiting)
@@ -26,7 +29,16 @@ internal sealed class BlockingThreads(string name, int maxThreads)
             if (_waiting.Count <= _idleThreads || _threads == maxThreads) return;
             _threads++;
         }
-        new Thread(RunUntilIdle) { IsBackground = true, Name = name }.UnsafeStart();
+        try
+        {
+            Start(new(RunUntilIdle) { IsBackground = true, Name = name });
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            // The process is out of threads or memory. No other thread may ever take the work, so .NET's pool does.
+            lock (_waiting) _threads--;
+            ThreadPool.UnsafeQueueUserWorkItem(_ => RunWaiting(), null);
+        }
     }
 
     /// <summary>
@@ -49,6 +61,19 @@ internal sealed class BlockingThreads(string name, int maxThreads)
     private void RunUntilIdle()
     {
         while (Take() is { } work) work();
+    }
+
+    /// <summary>Runs the queued work on a borrowed thread, which must not wait for more.</summary>
+    private void RunWaiting()
+    {
+        while (true)
+        {
+            Action? work;
+            lock (_waiting)
+                if (!_waiting.TryDequeue(out work))
+                    return;
+            work();
+        }
     }
 
     /// <returns>The next work item; null if none has come for a while, and the calling thread must end.</returns>

@@ -112,7 +112,8 @@ internal sealed class ReplicaHealth(
             .OrProblem(ProblemCodes.OlderNodes, background.Levels.Problem)
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
             .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm)
-            .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem);
+            .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem)
+            .OrProblem(ProblemCodes.LoopFailed, background.Loops.Problem);
     }
 
     private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)

@@ -4,6 +4,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
@@ -51,6 +52,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         {
             HasNoMajorityRoom = HasNoMajorityRoom,
         };
+        Loops = new(options.Node, time, log, Replica.Fail);
         _voters = new(options, Replica, log, fatal, time, noVote);
         var shifts = new ClockShifts();
         _links = new(
@@ -63,7 +65,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
         Cluster = new(
-            _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds);
+            _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds)
+        {
+            ReportFailure = Loops.Report,
+        };
         Cluster.Steps.Restore(machine.ClockMemory?.Load());
         // A folder that may not vote can be another node's, and must stay as it is.
         _clockSaver = noVote is null && machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
@@ -81,11 +86,11 @@ public sealed class ReplicaHost : IAsyncDisposable
         Operations = new(Cluster, Replica, _links, Proposers, keys, maintenance, Owners);
         Store = new(Cluster, Replica, Operations);
         SystemKeys = new(Cluster, Replica, keys);
-        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled, log);
+        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled);
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;
         _background = new(
-            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, log, _stop.Token);
+            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, Loops, log, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
         Arrival = new(Cluster);
@@ -106,6 +111,8 @@ public sealed class ReplicaHost : IAsyncDisposable
     public Replica Replica { get; }
 
     public ClusterContext Cluster { get; }
+
+    public LoopRunner Loops { get; }
 
     public NodeStore Store { get; }
 
@@ -190,9 +197,10 @@ public sealed class ReplicaHost : IAsyncDisposable
     public async Task StartAsync()
     {
         await _server.StartAsync();
-        _links.Start(link => CatchUp.Follow(link, _machine.RunInBackground, _stop.Token));
+        _links.Start(Loops, link => CatchUp.Follow(link, Loops, _machine.RunInBackground, _stop.Token));
         _running = _background.RunAsync(() => _health.HasMajority, _machine.RunInBackground);
-        if (_clockSaver is not null) _running = Task.WhenAll(_running, _clockSaver.RunAsync(_stop.Token));
+        if (_clockSaver is not null)
+            _running = Task.WhenAll(_running, Loops.RunAsync("saving the time", _clockSaver.RunAsync, _stop.Token));
         _voters.Start();
     }
 

@@ -24,6 +24,7 @@ internal static class NodeProgram
     /// <returns>The exit code: 0 after an orderly stop, otherwise one of <see cref="ExitCodes"/>.</returns>
     public static async Task<int> RunAsync(string[] arguments)
     {
+        if (Environment.ProcessId == 1) AppDomain.CurrentDomain.UnhandledException += ExitInsteadOfAborting;
         var stop = StopSignals.Register();
         if (arguments is [FolderRecovery.Option, ..]) return await RecoverAsync(arguments, stop);
         var machine = Machine.Current();
@@ -135,7 +136,9 @@ internal static class NodeProgram
         var readiness = new ReadinessLog(
             options.Node, () => view.IsReady, () => view.Status.Problem, log,
             new(new SystemdNotifier(), options.Node, log));
-        await Task.WhenAll(readiness.RunAsync(time, stop), file.RunAsync(time, stop)); // until it is asked to stop
+        await Task.WhenAll( // until it is asked to stop
+            replica.Loops.RunAsync("reporting its readiness", token => readiness.RunAsync(time, token), stop),
+            replica.Loops.RunAsync("checking the cluster file", token => file.RunAsync(time, token), stop));
         await replica.PrepareToStopAsync(); // the other nodes take over its keys, while it still serves
         await http.StopAsync();
 
@@ -172,6 +175,22 @@ internal static class NodeProgram
             ? $"{node} cannot start: {e.Message}"
             : NodeLogging.LastLine(TimeProvider.System.GetUtcNow(), $"{node} stops: {e.Message}", format));
         Environment.Exit(ExitCodes.Of(e, hasStarted: true));
+    }
+
+    /// <summary>
+    /// Exits after an unhandled exception. .NET would send itself SIGABRT, which Linux ignores for process 1 of a
+    /// container, so the node could linger without the thread that failed.
+    /// </summary>
+    private static void ExitInsteadOfAborting(object sender, UnhandledExceptionEventArgs unhandled)
+    {
+        try
+        {
+            WriteError($"Unhandled exception. {unhandled.ExceptionObject}");
+        }
+        finally
+        {
+            Environment.Exit(ExitCodes.Failed);
+        }
     }
 
     private static void WriteError(string line)

@@ -78,7 +78,7 @@ internal sealed class SiloRunner(
         if (options is null)
             Log.NoSilo(_log, node.Node);
         else
-            _running = RunAsync(options, engine, view);
+            _running = host.Loops.RunAsync("running its silo", _ => RunAsync(options, engine, view), _stop.Token);
     }
 
     /// <summary>Replaces the node addresses after the cluster file has changed.</summary>
@@ -104,7 +104,7 @@ internal sealed class SiloRunner(
             {
                 await RunSiloAsync(silo, engine, view);
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 ReportDown(e);
             }
@@ -129,7 +129,7 @@ internal sealed class SiloRunner(
             fatal(e);
             return false;
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             ReportDown(e);
         }
@@ -238,6 +238,7 @@ internal sealed class SiloRunner(
         if (host.Proposers.Grains is { } grains) host.Proposers.Detach(grains);
         _state = SiloState.Down;
         _membership = null;
+        if (first.IsFaulted) await first; // a monitor has failed, and the caller logs why
     }
 
     /// <returns>

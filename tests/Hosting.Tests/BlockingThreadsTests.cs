@@ -19,6 +19,23 @@ public sealed class BlockingThreadsTests
         for (var burst = 0; burst < 30; burst++) await RunTogetherAsync(threads).Soon();
     }
 
+    [Fact]
+    public async Task A_thread_that_fails_to_start_loses_neither_its_work_nor_its_slot()
+    {
+        var starts = 0;
+        var threads = new BlockingThreads("test", maxThreads: 1)
+        {
+            Start = _ => throw new InsufficientMemoryException($"Start {++starts} has failed."),
+        };
+        for (var i = 0; i < 2; i++)
+        {
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            threads.Run(done.SetResult);
+            await done.Task.Soon();
+        }
+        Assert.Equal(2, starts);
+    }
+
     /// <summary>Runs one item for each thread. Each item blocks until all of them have begun.</summary>
     private static async Task RunTogetherAsync(BlockingThreads threads)
     {

@@ -22,6 +22,7 @@ internal static class ProblemCodes
     public const string NoAddress = "no-address";
     public const string ReplicasDiffer = "replicas-differ";
     public const string ManyRetries = "many-retries";
+    public const string LoopFailed = "loop-failed";
     public const string ClocksDiffer = "clocks-differ";
     public const string SiloRefused = "silo-refused";
     public const string MembershipUnavailable = "membership-unavailable";

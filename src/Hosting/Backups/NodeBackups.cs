@@ -72,8 +72,11 @@ internal sealed class NodeBackups
 
     /// <summary>Makes the scheduled backups and keeps the time of the last backup up to date, until canceled.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync(ShareAsync, stop),
-        _schedule is null ? Task.CompletedTask : RepeatAsync(() => TickAsync(_schedule, stop), stop));
+        LoopAsync("sharing the time of the last backup", ShareAsync, stop),
+        _schedule is null ? Task.CompletedTask : LoopAsync("making backups", () => TickAsync(_schedule, stop), stop));
+
+    private Task LoopAsync(string activity, Func<Task> work, CancellationToken stop) =>
+        _replica.Loops.RunAsync(activity, token => RepeatAsync(work, token), stop);
 
     private async Task RepeatAsync(Func<Task> work, CancellationToken stop)
     {

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
@@ -37,8 +38,8 @@ internal sealed class BackgroundWork
 
     public BackgroundWork(
         ReplicaOptions options, Replica replica, Voters voters, PeerLinks links, ClusterContext cluster,
-        NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, ILogger log,
-        CancellationToken stop)
+        NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, LoopRunner loops,
+        ILogger log, CancellationToken stop)
     {
         _replica = replica;
         _voters = voters;
@@ -46,6 +47,7 @@ internal sealed class BackgroundWork
         _watches = watches;
         _commits = commits;
         _stop = stop;
+        Loops = loops;
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
@@ -57,14 +59,14 @@ internal sealed class BackgroundWork
         _slots = operations.Transactions.Slots;
         _settler = new(cluster, voters, replica, operations.Gate);
         _settler.CheckForInterruptedClear();
-        _expirer = new(replica, operations.Maintenance, cluster, log)
+        _expirer = new(replica, operations.Maintenance, cluster)
         {
             IsBehind = () => !CatchUp.IsCurrent,
             Yielding = () => operations.Owners.Yielding | cluster.Replicas.Unfit,
         };
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
-        if (replica.Store is RocksStore onDisk) _files = new(onDisk, cluster, log, replica.Fail);
+        if (replica.Store is RocksStore onDisk) _files = new(onDisk, cluster, log);
         Verifier = new(
             cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null,
             log, stop);
@@ -75,6 +77,8 @@ internal sealed class BackgroundWork
         };
         _rows = new(replica, _eraser, cluster, log);
     }
+
+    public LoopRunner Loops { get; }
 
     public CatchUpService CatchUp { get; }
 
@@ -115,9 +119,16 @@ internal sealed class BackgroundWork
 
     /// <param name="hasMajority">Whether this node and enough reachable peers have a vote.</param>
     public Task RunAsync(Func<bool> hasMajority, Func<Func<Task>, Task> runInBackground) => Task.WhenAll(
-        runInBackground(RunDiskLoopsAsync), _sharePreparer.RunAsync(_stop), Driver.RunAsync(_stop),
-        _watches.RunAsync(_stop), Levels.RunAsync(_stop), AwaitMajorityAsync(hasMajority), TickAsync(),
-        CheckTimesAsync(), SlowNodes.RunAsync(_stop), Verifier.RunAsync());
+        runInBackground(RunDiskLoopsAsync),
+        LoopAsync("preparing its share of the keys", _sharePreparer.RunAsync),
+        LoopAsync("following changes of the voters", Driver.RunAsync),
+        _watches.RunAsync(Loops, _stop),
+        LoopAsync("raising the feature level", Levels.RunAsync),
+        LoopAsync("waiting for a majority", _ => AwaitMajorityAsync(hasMajority)),
+        LoopAsync("doing periodic maintenance", _ => TickAsync()),
+        LoopAsync("checking for pauses and timeouts", _ => CheckTimesAsync()),
+        LoopAsync("looking for slow nodes", SlowNodes.RunAsync),
+        LoopAsync("comparing the replicas", _ => Verifier.RunAsync()));
 
     public async Task StoreSeenAsync()
     {
@@ -134,10 +145,18 @@ internal sealed class BackgroundWork
 
     /// <summary>The loops that wait for reads of the disk, and therefore stay off the threads of requests.</summary>
     private Task RunDiskLoopsAsync() => Task.WhenAll(
-        _rows.RunAsync(_stop), _expirer.RunAsync(_stop), Scrubber?.RunAsync(_stop) ?? Task.CompletedTask,
-        new SlotCleaner(_replica, _slots, _cluster).RunAsync(_stop),
-        _settler.RunAsync(_stop), _files?.RunAsync(_stop) ?? Task.CompletedTask,
-        new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, _stop));
+        _rows.RunAsync(Loops, _stop),
+        LoopAsync("expiring keys", _expirer.RunAsync),
+        Scrubber is null ? Task.CompletedTask : LoopAsync("scrubbing its disk", Scrubber.RunAsync),
+        LoopAsync("emptying transaction slots", new SlotCleaner(_replica, _slots, _cluster).RunAsync),
+        LoopAsync("settling the control keys", _settler.RunAsync),
+        _files is null ? Task.CompletedTask : LoopAsync("checking its files", _files.RunAsync),
+        LoopAsync(
+            "finding runs of deleted keys",
+            stop => new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, stop)));
+
+    private Task LoopAsync(string activity, Func<CancellationToken, Task> loop) =>
+        Loops.RunAsync(activity, loop, _stop);
 
     /// <summary>
     /// Waits until this node first reaches a majority. From then on it does not stop when it meets a node of another

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
@@ -75,12 +76,14 @@ internal sealed class CatchUpService(
     public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
 
     /// <summary>Catches up from a peer until its link is closed.</summary>
-    public void Follow(PeerLink link, Func<Func<Task>, Task> runInBackground, CancellationToken cancellation)
+    public void Follow(
+        PeerLink link, LoopRunner loops, Func<Func<Task>, Task> runInBackground, CancellationToken cancellation)
     {
         lock (_running)
         {
             _running.RemoveAll(running => running.IsCompletedSuccessfully);
-            _running.Add(runInBackground(() => RunAsync(link, cancellation)));
+            _running.Add(runInBackground(
+                () => loops.RunAsync($"catching up with {link.Node}", stop => RunAsync(link, stop), cancellation)));
         }
     }
 
@@ -105,10 +108,16 @@ internal sealed class CatchUpService(
                     PageRows = PageRows,
                 };
                 Volatile.Write(ref _peers[link.Node.Number], peer);
-                await peer.RunAsync(
-                    () => !link.IsClosed && voters.HasVote && voters.Configuration!.HasMember(link.Node, disk),
-                    cancellation);
-                Interlocked.CompareExchange(ref _peers[link.Node.Number], null, peer);
+                try
+                {
+                    await peer.RunAsync(
+                        () => !link.IsClosed && voters.HasVote && voters.Configuration!.HasMember(link.Node, disk),
+                        cancellation);
+                }
+                finally
+                {
+                    Interlocked.CompareExchange(ref _peers[link.Node.Number], null, peer);
+                }
             }
             await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
         }

@@ -40,8 +40,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
             if (voters.Voting is { } mine && cluster.Replicas.ReachesMajority)
             {
                 if (!mine.Equals(_configuration)) Watch(mine);
-                await Task.WhenAll(_keys.Select(LookAsync)).WaitAsync(cancellation).ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                await Task.WhenAll(_keys.Select(LookAsync)).WaitAsync(cancellation);
                 pause = cluster.Timing.Round;
             }
             await cluster.Clock.PauseAsync(Math.Min(pause, LongestPause), cancellation);
@@ -51,12 +50,12 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
     /// <summary>Begins to watch the control keys, after a start or a change of the voters.</summary>
     private void Watch(ClusterConfiguration mine)
     {
-        _configuration = mine;
         _keys =
         [
             Shared(ControlKeys.ClearTarget), Shared(ControlKeys.Tokens), Shared(ControlKeys.HistoryPolicies),
             new(ControlKeys.SuccessorOf(mine), FixedQuorum.OfOld(cluster, mine.ToQuorum())),
         ];
+        _configuration = mine;
 
         // The rows may show no sign of a stranded change: the disks that made its promises may have been removed, and
         // releases up to 0.8 changed an existing key without a prepare.

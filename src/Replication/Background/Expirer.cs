@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Reads;
@@ -50,7 +48,6 @@ internal sealed class Expirer
     private readonly Replica _replica;
     private readonly KeyMaintenance _store;
     private readonly ClusterContext _cluster;
-    private readonly ILogger _log;
     private readonly ExpiryQueue _expiries;
     private readonly ExpiryWalk _walk;
     private readonly ExpiryTurns _turns;
@@ -67,7 +64,6 @@ internal sealed class Expirer
     /// before, and are never queued or read. Lock the dictionary to access it.
     /// </summary>
     private readonly Dictionary<Key, long> _locked = [];
-    private readonly LogThrottle _throttle;
 
     /// <summary>Some of the locks that this node has failed to end.</summary>
     private readonly ConcurrentDictionary<Key, KeyLock> _stuck = new();
@@ -79,13 +75,11 @@ internal sealed class Expirer
     /// <summary>How many times the store's time had jumped backward when the walk was last restarted.</summary>
     private int _stepsBack;
 
-    public Expirer(Replica replica, KeyMaintenance store, ClusterContext cluster, ILogger log, int bound = MaxKeys)
+    public Expirer(Replica replica, KeyMaintenance store, ClusterContext cluster, int bound = MaxKeys)
     {
         _replica = replica;
         _store = store;
         _cluster = cluster;
-        _log = log;
-        _throttle = new(cluster.Time);
         _expiries = new(bound);
         _walk = new(replica.Store, _expiries, cluster.Clock, () => IsBehind());
         _turns = new(cluster, () => Yielding());
@@ -122,31 +116,22 @@ internal sealed class Expirer
     public async Task RunAsync(CancellationToken cancellation)
     {
         _replica.Committed += Announce;
-        while (!cancellation.IsCancellationRequested)
+        try
         {
-            try
+            while (!cancellation.IsCancellationRequested)
             {
                 TakeAnnounced();
                 _begun.Clear();
                 await RemoveFinishedAsync();
                 if (_cluster.Node.HasVote) Step();
+                await PauseAsync(cancellation);
             }
-            catch (StoreException e)
-            {
-                _replica.Fail(e);
-                return;
-            }
-            catch (Exception) when (cancellation.IsCancellationRequested)
-            {
-                // The node is stopping; its store may already be closed.
-            }
-            catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
-            {
-                if (_throttle.IsDue(e.Message)) Log.ExpiringFailed(_log, _cluster.Self, e.Message);
-            }
-            await PauseAsync(cancellation);
         }
-        _replica.Committed -= Announce;
+        finally
+        {
+            _replica.Committed -= Announce;
+            _walk.Restart(); // the next run must find the keys that this one dropped, and those committed in between
+        }
     }
 
     /// <summary>
@@ -213,12 +198,23 @@ internal sealed class Expirer
         return Task.WhenAny(pause, Task.WhenAll([.. _begun, _cluster.Clock.PauseAsync(1, cancellation)]));
     }
 
-    /// <summary>Removes the finished tasks, and throws the exception of one that has failed.</summary>
+    /// <summary>Removes the finished tasks. A key whose task has thrown is retried, and delays no other.</summary>
     private async Task RemoveFinishedAsync()
     {
         foreach (var (key, task) in _running)
-            if (task.IsCompleted && _running.Remove(key))
+        {
+            if (!task.IsCompleted) continue;
+            _running.Remove(key);
+            try
+            {
                 await task;
+            }
+            catch (Exception e) when (e is not StoreException)
+            {
+                _cluster.ReportFailure("expiring a key", e);
+                Requeue(key, Now + RetryAfter);
+            }
+        }
     }
 
     private void TakeAnnounced()

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>
 /// Has the store check its files every two seconds, so that the node does not acknowledge writes into deleted ones.
 /// </summary>
-internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogger log, Action<Exception> fail)
+internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogger log)
 {
     private const int PauseMilliseconds = 2000;
 
@@ -16,15 +16,7 @@ internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogge
     {
         while (!cancellation.IsCancellationRequested)
         {
-            try
-            {
-                if (store.CheckFiles()) Log.LogReplaced(log, cluster.Self);
-            }
-            catch (StoreException e)
-            {
-                fail(e);
-                return;
-            }
+            if (store.CheckFiles()) Log.LogReplaced(log, cluster.Self);
             await cluster.Clock.PauseAsync(PauseMilliseconds, cancellation);
         }
     }

@@ -27,10 +27,16 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     /// <summary>Whether no row of an older clear epoch is left.</summary>
     public bool IsTidy => _cleared.IsDone;
 
-    public Task RunAsync(CancellationToken cancellation) => Task.WhenAll(
-        RepeatAsync(() => Task.FromResult(Count()), cancellation),
-        RepeatAsync(EraseClearedAsync, cancellation),
-        RepeatAsync(async () => await eraser.StepAsync() ? ShortPause : IdlePause, cancellation));
+    public Task RunAsync(LoopRunner loops, CancellationToken cancellation)
+    {
+        return Task.WhenAll(
+            LoopAsync("counting its keys", () => Task.FromResult(Count())),
+            LoopAsync("erasing cleared keys", EraseClearedAsync),
+            LoopAsync("erasing deleted keys", async () => await eraser.StepAsync() ? ShortPause : IdlePause));
+
+        Task LoopAsync(string activity, Func<Task<int>> step) =>
+            loops.RunAsync(activity, stop => RepeatAsync(step, stop), cancellation);
+    }
 
     private int Count()
     {
@@ -57,16 +63,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
             {
                 if (cluster.Node.HasVote) pause = await step().WaitAsync(cancellation);
             }
-            catch (StoreException e)
-            {
-                replica.Fail(e); // a row that cannot be read ends the node
-                return;
-            }
-            catch (Exception) when (cancellation.IsCancellationRequested)
-            {
-                // The node is stopping.
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (IOException e) when (e is not StoreException && !cancellation.IsCancellationRequested)
             {
                 if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
             }

@@ -34,8 +34,7 @@ internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContex
             _seen = records.ToDictionary(slot => slot, slot => _seen.GetValueOrDefault(slot) + 1);
             foreach (var (slot, looks) in _seen)
                 if (looks > (slot.Node == cluster.Self ? 1 : ForeignLooks) && !cancellation.IsCancellationRequested)
-                    await slots.EmptyAsync(slot).WaitAsync(cancellation).ConfigureAwait(
-                        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                    await slots.EmptyAsync(slot).WaitAsync(cancellation);
         }
     }
 

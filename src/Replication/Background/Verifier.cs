@@ -105,6 +105,12 @@ internal sealed class Verifier(
         {
             // The node stops.
         }
+        catch (Exception e)
+        {
+            // The comparison must end, or no other could begin.
+            problem = "an unexpected error occurred";
+            if (!stop.IsCancellationRequested) cluster.ReportFailure("comparing the replicas", e);
+        }
         if (stop.IsCancellationRequested) problem = $"{cluster.Self} stopped";
         var result = comparison.Status(_began) with { Ended = cluster.Time.GetUtcNow(), Problem = problem };
         if (problem is null) result = result with { Progress = 1 };

@@ -66,6 +66,7 @@ internal sealed class VoterChangeDriver(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
+        Restart(null); // a handover that an exception has interrupted proves nothing
         while (!cancellation.IsCancellationRequested)
         {
             var mine = voters.Voting;

@@ -73,11 +73,8 @@ internal static partial class Log
     [LoggerMessage(30, LogLevel.Warning, "{Node} could not erase deleted keys and will retry: {Reason}")]
     public static partial void ErasingFailed(ILogger log, NodeId node, string reason);
 
-    [LoggerMessage(31, LogLevel.Warning, "{Node} could not delete expired keys and will retry: {Reason}")]
-    public static partial void ExpiringFailed(ILogger log, NodeId node, string reason);
-
-    [LoggerMessage(32, LogLevel.Error, "{Node} could not read its changes for watchers and stops: {Reason}")]
-    public static partial void WatchingFailed(ILogger log, NodeId node, string reason);
+    [LoggerMessage(61, LogLevel.Error, "{Node} had an unexpected error while {Activity}, and will retry")]
+    public static partial void LoopFailed(ILogger log, Exception error, NodeId node, string activity);
 
     [LoggerMessage(33, LogLevel.Warning,
         "{Node} has a slow disk: in the last second {Count} commits took longer than {Limit} ms, the longest"

@@ -41,12 +41,15 @@ internal sealed class PeerConnection(
             {
                 if (await IntroduceAsync() is { } identity) await RunStreamAsync(identity, user);
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 // Any error leads to a new stream. A new configuration ends all streams, which is not worth a log line.
                 if (!stop.IsCancellationRequested && self.Identity == before) report.Failed(e);
             }
-            user.Closed();
+            finally
+            {
+                user.Closed();
+            }
             // A stream that has worked is opened again immediately.
             if (time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await RestAsync(before);
         }
@@ -61,7 +64,7 @@ internal sealed class PeerConnection(
         {
             return await MeetAsync(self.HelloTo(peer) with { Invites = invited });
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
             return null; // the loop that connects logs why
         }

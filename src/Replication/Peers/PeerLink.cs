@@ -144,7 +144,9 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         }
     }
 
-    public void Start() => _running = Task.WhenAll(Connection.RunAsync(this), PingLoopAsync());
+    public void Start(LoopRunner loops) => _running = Task.WhenAll(
+        loops.RunAsync($"talking to {Node}", _ => Connection.RunAsync(this), _stop.Token),
+        loops.RunAsync($"pinging {Node}", _ => PingLoopAsync(), _stop.Token));
 
     public void Send(PeerRequest request, Action<PeerReply> reply) => SendOrFail(request, new(reply));
 
@@ -304,7 +306,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         {
             waiter.Take(Node, reply);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Log.ReplyDropped(_log, e, Node);
         }

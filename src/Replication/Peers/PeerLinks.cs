@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -11,7 +12,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
     private readonly Lock _gate = new();
     private readonly List<Task> _closing = [];
     private volatile Snapshot _current = new([], [own], new Dictionary<NodeId, string>());
-    private Action<PeerLink>? _started;
+    private Action<PeerLink>? _start;
     private bool _isDisposed;
 
     /// <summary>The links to all peers, in the order of their names.</summary>
@@ -49,17 +50,21 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
             _current = new(links, [own, .. links], addresses);
             _closing.RemoveAll(closing => closing.IsCompleted);
             _closing.AddRange(before.Peers.Except(links).Select(link => link.DisposeAsync().AsTask()));
-            if (_started is not null) StartAll(links.Except(before.Peers));
+            if (_start is not null) StartAll(links.Except(before.Peers));
         }
     }
 
     /// <summary>Starts all links, including those that are added later.</summary>
     /// <param name="started">Called for each link that is started, now or later.</param>
-    public void Start(Action<PeerLink> started)
+    public void Start(LoopRunner loops, Action<PeerLink> started)
     {
         lock (_gate)
         {
-            _started = started;
+            _start = link =>
+            {
+                link.Start(loops);
+                started(link);
+            };
             StartAll(All);
         }
     }
@@ -73,11 +78,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
 
     private void StartAll(IEnumerable<PeerLink> links)
     {
-        foreach (var link in links)
-        {
-            link.Start();
-            _started!(link);
-        }
+        foreach (var link in links) _start!(link);
     }
 
     private sealed record Snapshot(

@@ -104,7 +104,7 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
             {
                 answer(Find(position) ?? Keep(Read(position)));
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 // A scan must not throw. The watch rethrows the error, and stops the replica if its store has failed.
                 result.TrySetException(e);

@@ -1,7 +1,5 @@
 using System.Threading.Channels;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -18,8 +16,7 @@ namespace OrleansKv.Replication.Watching;
 /// </remarks>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
-    Replica replica, ClusterContext cluster, WatcherTurns turns, CoalescedReads reads, Func<VersionVector> progress,
-    ILogger log)
+    Replica replica, ClusterContext cluster, WatcherTurns turns, CoalescedReads reads, Func<VersionVector> progress)
 {
     /// <summary>Changes kept in memory; a watcher that is further behind reads the store.</summary>
     private const int Capacity = 16_384;
@@ -81,29 +78,19 @@ internal sealed class ChangeFeed(
         }
     }
 
+    /// <summary>Reads the changes until canceled. After an exception, the feed must be replaced.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        try
+        var (since, work) = (0L, 0L);
+        while (true)
         {
-            for (var (since, work) = (0L, 0L); ;)
-            {
-                await _wake.Reader.ReadAsync(cancellation);
-                if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
-                var from = Volatile.Read(ref _end);
-                var woken = turns.Requested;
-                ReadNew();
-                work += ReadWork + (Volatile.Read(ref _end) - from) + ((turns.Requested - woken) / WatchersPerChange);
-                if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), cluster.Time, cancellation);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The node is stopping.
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            Log.WatchingFailed(log, cluster.Self, e.Message);
-            replica.Fail(e);
+            await _wake.Reader.ReadAsync(cancellation);
+            if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
+            var from = Volatile.Read(ref _end);
+            var woken = turns.Requested;
+            ReadNew();
+            work += ReadWork + (Volatile.Read(ref _end) - from) + ((turns.Requested - woken) / WatchersPerChange);
+            if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), cluster.Time, cancellation);
         }
     }
 
@@ -280,18 +267,21 @@ internal sealed class ChangeFeed(
         lock (_gate)
         {
             var from = _end;
-            _end = Math.Max(_end, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
+            var end = Math.Max(from, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
             // A deletion that was erased before the feed read it may have had any key, and a clear concerns all keys.
             var concernsAll = erased > from || epoch > _epoch;
             _epoch = Math.Max(_epoch, epoch);
             if (concernsAll)
                 foreach (var audience in _audiences.All)
-                    audience.Doubt(from, _end);
+                    audience.Doubt(from, end);
             foreach (var changed in Changed.In(page).Where(changed => changed.Change > from))
             {
                 _recent.Add(changed);
                 if (!concernsAll) _audiences.Announce(changed, toScreen);
+                // Advance only now, or after an exception a watcher's token could pass a change that it never got.
+                _end = changed.Change;
             }
+            _end = end;
             if (whole > 0) _watermarks.Add(number, _end, peers, cluster.Clock.Now);
         }
         foreach (var audience in toScreen) _ = ScreenAsync(audience);
@@ -303,16 +293,23 @@ internal sealed class ChangeFeed(
     /// </summary>
     private async Task ScreenAsync(Audience audience)
     {
-        while (true)
+        try
         {
-            await turns.NextAsync();
-            Changed[] changes;
-            lock (_gate) changes = audience.NextToScreen(FeedFollower.MaxReadAhead);
-            if (changes.Length == 0) return;
-            var puts = await Task.WhenAll(changes.Select(change => TryReadPutAsync(change, audience)));
-            lock (_gate)
-                foreach (var (changed, put) in changes.Zip(puts))
-                    audience.Publish(changed, put);
+            while (true)
+            {
+                await turns.NextAsync();
+                Changed[] changes;
+                lock (_gate) changes = audience.NextToScreen(FeedFollower.MaxReadAhead);
+                if (changes.Length == 0) return;
+                var puts = await Task.WhenAll(changes.Select(change => TryReadPutAsync(change, audience)));
+                lock (_gate)
+                    foreach (var (changed, put) in changes.Zip(puts))
+                        audience.Publish(changed, put);
+            }
+        }
+        catch (Exception e)
+        {
+            _wake.Writer.TryComplete(e); // fails the feed's loop, since these watches would never wake again
         }
     }
 
@@ -324,7 +321,7 @@ internal sealed class ChangeFeed(
             if (entry is not { IsTombstone: false, Value: not null }) return null;
             return new ScreenedPut(entry.Revision, audience.Values is null ? null : ValuePrint.Of(entry));
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
             // That wakes the watchers. Their own reads meet the failure, and handle it.
             return null;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
@@ -23,10 +23,12 @@ public sealed class WatchHub : IWatchable, IDisposable
     private readonly Func<bool> _isStalled;
     private readonly CancellationTokenSource _stop = new();
     private readonly WatcherTurns _turns = new();
-    private readonly ChangeFeed _feed;
     private readonly CoalescedReads _reads;
-    private readonly WatchContext _context;
-    private CancellationTokenSource _interruption = new();
+
+    /// <summary>The context of new watches. It is replaced when its feed has failed.</summary>
+    private volatile WatchContext _context;
+    private bool _hasFeedRun;
+    private volatile CancellationTokenSource _interruption = new();
     private volatile int _stalledTicks;
 
     /// <param name="configuration">
@@ -35,15 +37,14 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <param name="isStalled">Whether no change can arrive: there is no majority, or the disk hangs.</param>
     internal WatchHub(
         Replica replica, NodeOperations operations, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
-        Func<bool> isStalled, ILogger log)
+        Func<bool> isStalled)
     {
         (_replica, _cluster, _configuration) = (replica, cluster, configuration);
         _isStalled = isStalled;
         var settling = new SettlingReader(operations.Keys, replica, cluster);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
-        _feed = new(replica, cluster, _turns, _reads, CatchUpProgress, log);
         var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);
-        _context = new(replica, cluster, _feed, peers, _reads, operations.Lister, _turns);
+        _context = new(replica, cluster, NewFeed(), peers, _reads, operations.Lister, _turns);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
@@ -53,24 +54,25 @@ public sealed class WatchHub : IWatchable, IDisposable
     public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
 
     /// <summary>The number of open watches. For status and tests.</summary>
-    public int Count => _feed.Watchers;
+    public int Count => _context.Feed.Watchers;
 
     /// <inheritdoc cref="WatcherTurns.Requested"/>
     internal long Wakes => _turns.Requested;
 
     /// <inheritdoc cref="BacklogPages.Reads"/>
-    internal long PagesRead => _feed.Backlog.Reads;
+    internal long PagesRead => _context.Feed.Backlog.Reads;
 
     public ValueTask<WatchOpening> WatchAsync(WatchQuery query, CancellationToken cancellationToken) =>
         new(Open(query));
 
-    internal Task RunAsync(CancellationToken cancellation) =>
-        Task.WhenAll(_feed.RunAsync(cancellation), _turns.RunAsync(cancellation));
+    internal Task RunAsync(LoopRunner loops, CancellationToken cancellation) => Task.WhenAll(
+        loops.RunAsync("reading changes for watches", RunFeedAsync, cancellation),
+        loops.RunAsync("waking watches", _turns.RunAsync, cancellation));
 
     /// <summary>Ends all watches. Clients resume them at another node.</summary>
     internal Task EndAsync() => _stop.CancelAsync();
 
-    /// <summary>Ends the open watches when the replica has lost its vote: it no longer sees every change.</summary>
+    /// <summary>Ends the open watches when they may miss changes, as after the replica has lost its vote.</summary>
     internal void Interrupt() => _ = Interlocked.Exchange(ref _interruption, new()).CancelAsync();
 
     /// <summary>
@@ -82,8 +84,8 @@ public sealed class WatchHub : IWatchable, IDisposable
         _stalledTicks = _isStalled() ? _stalledTicks + 1 : 0;
         if (_stalledTicks > Patience) Interlocked.Exchange(ref _interruption, new()).Cancel();
         // A full replica stores no value that would wake its watchers: they must turn to the peers (rule R142).
-        if (_context.Peers.Needed.Length > 0) _feed.WakeAll();
-        _feed.Backlog.Tick();
+        if (_context.Peers.Needed.Length > 0) _context.Feed.WakeAll();
+        _context.Feed.Backlog.Tick();
     }
 
     public void Dispose()
@@ -91,6 +93,21 @@ public sealed class WatchHub : IWatchable, IDisposable
         _reads.Dispose();
         _stop.Dispose();
         _interruption.Dispose();
+    }
+
+    private ChangeFeed NewFeed() => new(_replica, _cluster, _turns, _reads, CatchUpProgress);
+
+    /// <summary>Runs the feed. A restart replaces it and ends its watches, which resume from their tokens.</summary>
+    private Task RunFeedAsync(CancellationToken cancellation)
+    {
+        if (_hasFeedRun)
+        {
+            // A starting watch reads these two in the opposite order, so it cannot stay on the old feed.
+            _context = _context with { Feed = NewFeed() };
+            Interrupt();
+        }
+        _hasFeedRun = true;
+        return _context.Feed.RunAsync(cancellation);
     }
 
     private WatchOpening Open(WatchQuery query)
@@ -132,25 +149,26 @@ public sealed class WatchHub : IWatchable, IDisposable
         using var ended =
             CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, _interruption.Token, cancellation);
         if (_configuration() is not { } configuration) yield break; // it has lost its vote since it was opened
-        var subscription = _feed.Add(Interest.Of(query));
+        var context = _context;
+        var subscription = context.Feed.Add(Interest.Of(query));
         try
         {
             var start = from ?? StartNow(configuration, query.Snapshot);
             if (resync is not null) start = start with { ConfigurationEpoch = configuration.ConfigurationEpoch };
-            var watcher = new Watcher(_context, subscription, query, start, resync);
+            var watcher = new Watcher(context, subscription, query, start, resync);
             await using var events = watcher.RunAsync(ended.Token).GetAsyncEnumerator(ended.Token);
             while (await NextAsync(events, cancellation)) yield return events.Current;
         }
         finally
         {
-            _feed.Remove(subscription);
+            context.Feed.Remove(subscription);
         }
     }
 
     private WatchToken StartNow(ClusterConfiguration configuration, bool snapshot)
     {
         // In this order: an event after these positions is not covered by a clear up to this epoch.
-        var (positions, epoch) = (_feed.Now(), _replica.Store.State.Epoch);
+        var (positions, epoch) = (_context.Feed.Now(), _replica.Store.State.Epoch);
         return new(
             configuration.ClusterId, configuration.ConfigurationEpoch, epoch, positions,
             snapshot ? "" : null);

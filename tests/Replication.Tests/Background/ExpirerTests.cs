@@ -69,8 +69,7 @@ public sealed class ExpirerTests : IAsyncLifetime
                 key, OrleansKv.Change.Set(bench.Cluster.Ids.Next(), Bench.Text("1"), expiresAt: 1),
                 bench.Cluster.Clock.Deadline);
         await Poll.UntilAsync("the replica has all", () => keys.All(key => bench.Row(0, key)?.Entry is not null));
-        var log = Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
-        var expirer = new Expirer(bench.OwnReplica, bench.Maintenance, bench.Cluster, log, bound: 4);
+        var expirer = new Expirer(bench.OwnReplica, bench.Maintenance, bench.Cluster, bound: 4);
         // A turn takes what it knows; the others are found by the walks between.
         using var stop = new CancellationTokenSource();
         var running = expirer.RunAsync(stop.Token);

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -120,7 +121,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
             NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeNode("A"),
             new(Ping: 200, Suspicion: 60_000), time, NullLogger.Instance);
         await _server.StartAsync();
-        link.Start();
+        link.Start(NewLoops());
         await Poll.UntilAsync(
             "the stream is open and idle", () =>
             {
@@ -240,6 +241,9 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Assert.NotNull(pending.Take(2));
     }
 
+    private static LoopRunner NewLoops() =>
+        new(NodeId.Parse("A"), TimeProvider.System, NullLogger.Instance, e => Assert.Fail(e.Message));
+
     private PeerLink NewLink(ReplicationTiming timing) => new(
         NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeNode("A"), timing,
         TimeProvider.System, NullLogger.Instance);
@@ -255,7 +259,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
     private async Task ConnectAsync()
     {
         await _server.StartAsync();
-        _link.Start();
+        _link.Start(NewLoops());
         await Poll.UntilAsync("the stream is open", () => _link.IsReachable);
     }
 

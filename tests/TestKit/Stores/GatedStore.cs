@@ -17,6 +17,9 @@ public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
     /// <summary>A read that fails does so because of damage.</summary>
     public bool IsDamaged { get; set; }
 
+    /// <summary>Called before each read of the changes, which it may block or fail.</summary>
+    public Action? ReadingChanges { get; set; }
+
     /// <summary>The number of commits started.</summary>
     public int Commits => Volatile.Read(ref _commits);
 
@@ -65,8 +68,11 @@ public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
 
     public long Progress(NodeId peer, Guid peerDisk) => inner.Progress(peer, peerDisk);
 
-    public IReadOnlyList<ChangedKey> Changes(long since, int limit) =>
-        FailsReads ? throw ReadFailed() : inner.Changes(since, limit);
+    public IReadOnlyList<ChangedKey> Changes(long since, int limit)
+    {
+        ReadingChanges?.Invoke();
+        return FailsReads ? throw ReadFailed() : inner.Changes(since, limit);
+    }
 
     /// <summary>The rows that scans have returned.</summary>
     public int Scanned => Volatile.Read(ref _scanned);

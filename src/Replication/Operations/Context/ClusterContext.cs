@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
@@ -40,6 +41,12 @@ public sealed record ClusterContext
     public NodeId Self { get; }
 
     public INodeState Node { get; }
+
+    /// <summary>
+    /// Reports an exception after which a loop continues with its next item. A node uses
+    /// <see cref="LoopRunner.Report"/>; the default rethrows.
+    /// </summary>
+    internal Action<string, Exception> ReportFailure { get; init; } = (_, error) => ExceptionDispatchInfo.Throw(error);
 
     public ReplicaSet Replicas { get; private init; }
 

@@ -99,6 +99,11 @@ internal sealed class NextKeys(
                     rest = page?.Rest;
                 }
             }
+            catch (Exception e)
+            {
+                // These callers fall back on a listing. The loop must continue, since later ones wait for it.
+                cluster.ReportFailure("handing out the keys of a queue", e);
+            }
             finally
             {
                 foreach (var caller in callers) caller.SetResult(null);

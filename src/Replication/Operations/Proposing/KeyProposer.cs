@@ -126,8 +126,15 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     private async Task EnqueueOnceReachedAsync(ProposerCall call)
     {
-        if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
-        else call.Complete(_cluster.Refusals.NoMajority);
+        try
+        {
+            if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
+            else call.Complete(_cluster.Refusals.NoMajority);
+        }
+        catch (Exception e)
+        {
+            call.Fail(e);
+        }
     }
 
     private void Enqueue(ProposerCall call)
@@ -194,7 +201,20 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void ExecuteEffects()
     {
-        while (TryNextEffect() is { } next) Execute(next);
+        while (TryNextEffect() is { } next)
+        {
+            try
+            {
+                Execute(next);
+            }
+            catch (Exception e)
+            {
+                // No other thread executes this key's effects until the loop ends, so it must continue. A request that
+                // was not sent is like a lost one: its round times out.
+                _cluster.ReportFailure("proposing a change", e);
+                if (next is Effect.Complete { Proposal: ProposerCall call }) call.Fail(e);
+            }
+        }
     }
 
     private Effect? TryNextEffect()
