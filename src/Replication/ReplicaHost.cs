@@ -90,7 +90,8 @@ public sealed class ReplicaHost : IAsyncDisposable
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;
         _background = new(
-            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, Loops, log, _stop.Token);
+            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, Loops, log,
+            _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
         Arrival = new(Cluster);
@@ -265,7 +266,8 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     private bool HasNoMajorityRoom() => Cluster.Refusals.NoRoom is not null;
 
-    private bool IsStalled() => !_health.HasMajority || _commits.HangsFor is not null;
+    private bool IsStalled() => !_health.HasMajority || _commits.HangsFor is not null
+        || Replica.Rows.Reads.LongestRunning.TotalMilliseconds >= Cluster.Timing.Suspicion;
 
     private void OnSwitched()
     {

@@ -48,11 +48,11 @@ public sealed class LongNetworkFactAttribute : TierFactAttribute
         Effort.Skip ?? (TestNetwork.Missing is { } why ? $"No test network: {why}." : null);
 }
 
-/// <summary>A long test that delays the reads of a node's disk.</summary>
+/// <summary>A test that delays the reads of a node's disk.</summary>
 public sealed class SlowReadsFactAttribute : TierFactAttribute
 {
-    public SlowReadsFactAttribute() : base(3) => Skip =
-        Effort.Skip ?? (SlowReads.Missing is { } why ? $"No slow reads: {why}." : null);
+    public SlowReadsFactAttribute(int tier = 3) : base(tier) => Skip =
+        (tier == 3 ? Effort.Skip : null) ?? (SlowReads.Missing is { } why ? $"No slow reads: {why}." : null);
 }
 
 /// <summary>A long test on virtual machines.</summary>

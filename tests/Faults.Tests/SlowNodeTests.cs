@@ -68,6 +68,14 @@ public sealed class SlowNodeTests
         Task<string[]> ServeColdKeysAsync() => ServeAsync([cluster.A, cluster.B], NextPrefix(), ValueBytes);
     }
 
+    [SlowReadsFact(tier: 2)]
+    public Task A_node_whose_reads_hang_ends_its_watches_and_can_be_replaced() =>
+        ReplaceWhileReadsHangAsync("C", hasClients: true);
+
+    [SlowReadsFact]
+    public Task The_first_node_of_an_idle_cluster_can_be_replaced_while_its_reads_hang() =>
+        ReplaceWhileReadsHangAsync("A", hasClients: false);
+
     /// <summary>Without silos, so that no eviction takes the keys from E.</summary>
     [LongNetworkFact]
     public async Task One_of_five_nodes_that_reaches_only_one_other_gives_up_its_keys()
@@ -81,6 +89,51 @@ public sealed class SlowNodeTests
         var round = 0;
         await Poll.UntilAsync("A serves all keys", async () => await ServeAsync([cluster.A], $"k{round++}", 100) is []);
         foreach (var node in cluster.Nodes.SkipLast(1)) Assert.Empty(await ServeAsync([node], $"k{round++}", 100));
+    }
+
+    /// <param name="name">The node whose reads hang. A is the one that usually runs the handover.</param>
+    /// <param name="hasClients">Whether keys are read and written meanwhile. Otherwise only scans hang.</param>
+    private static async Task ReplaceWhileReadsHangAsync(string name, bool hasClients)
+    {
+        const int Rounds = 40;
+        const int ValueBytes = 20_000; // together twice the cache
+        await using var cluster = new LocalCluster(hasSilos: false, disk: new { reserveMiB = 64, cacheMiB = 16 });
+        await using var added = new Node("D", cluster.Home);
+        var broken = cluster.Nodes.Single(node => node.Name == name);
+        Node[] healthy = [.. cluster.AllBut(broken)];
+        var reads = new SlowReads(broken, cluster.Home);
+        await StartAsync(cluster);
+        var round = 0;
+        while (round < Rounds) await ServeAsync(healthy, $"cold{round++}", ValueBytes);
+
+        using var http = new HttpClient();
+        await using var watch = await http.GetStreamAsync(new Uri($"http://{broken.Http}/_/watch?prefix=cold"));
+        var watching = watch.CopyToAsync(Stream.Null);
+        reads.Delay(600_000);
+        // These listings occupy all threads for scans, so the node can serve no catch-up, not even from its cache.
+        await Task.WhenAll(Enumerable.Range(0, Rounds / 2)
+            .Select(number => broken.Client.GetAsync($"/_/keys?prefix=cold{number}/&values=true")));
+        if (hasClients)
+            await Poll.UntilAsync("the watch ends", async () =>
+            {
+                // Large writes would soon make the commits hang too.
+                var key = $"cold{round++ % Rounds}/0";
+                await broken.Client.GetAsync($"/{key}");
+                await cluster.B.Client.PutAsync(key, "1");
+                return watching.IsCompletedSuccessfully;
+            });
+
+        cluster.WriteConfig("cluster.json", [.. cluster.Nodes, added]);
+        added.Start();
+        await Poll.UntilAsync(
+            "the change begins",
+            async () => (await cluster.B.Client.ChangeNodesAsync($"add=D&remove={name}")).IsSuccess);
+        await Poll.UntilAsync("D is a voter", HasChangedAsync, state: () => $"{cluster.Log}\n{added.Log}");
+        await added.ReadyAsync();
+        (await added.Client.ReadAsync("cold0/0")).MustBe(200);
+
+        async Task<bool> HasChangedAsync() => (await cluster.B.Client.GetAsync("/_/cluster")).MustBe(200).Json()
+            .GetProperty("voters").EnumerateArray().Any(voter => voter.GetString() == "D");
     }
 
     private static async Task OnSlowLinksAsync(Wire inbound, Wire outbound, int valueBytes)

@@ -51,7 +51,7 @@ internal sealed class BackgroundWork
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
-        SlowNodes = new(cluster, links, replica.Rows, commits, () => catchUp.IsFilling, log);
+        SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, log);
         _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         Levels = new(links, cluster, voters, log);
@@ -126,6 +126,7 @@ internal sealed class BackgroundWork
         LoopAsync("raising the feature level", Levels.RunAsync),
         LoopAsync("waiting for a majority", _ => AwaitMajorityAsync(hasMajority)),
         LoopAsync("doing periodic maintenance", _ => TickAsync()),
+        LoopAsync("checking its watches", _ => CheckWatchesAsync()),
         LoopAsync("checking for pauses and timeouts", _ => CheckTimesAsync()),
         LoopAsync("looking for slow nodes", SlowNodes.RunAsync),
         LoopAsync("comparing the replicas", _ => Verifier.RunAsync()));
@@ -185,7 +186,6 @@ internal sealed class BackgroundWork
             _commits.Report();
             CatchUp.Tick();
             _retries.Tick();
-            _watches.Tick();
             _cluster.RefreshPolicies();
             _replica.Snapshots.Tick();
             Clocks.Report();
@@ -205,6 +205,16 @@ internal sealed class BackgroundWork
             _cluster.Pauses.Tick();
             _replica.Rows.Reads.Tick();
             _replica.Scans.Tick();
+        }
+    }
+
+    /// <summary>Ends the watches of a stalled node. The other chores may be stuck on a disk that hangs.</summary>
+    private async Task CheckWatchesAsync()
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            await _cluster.Clock.PauseAsync(TickInterval, _stop);
+            _watches.Tick();
         }
     }
 

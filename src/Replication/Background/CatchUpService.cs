@@ -36,9 +36,11 @@ internal sealed class CatchUpService(
 
     /// <summary>
     /// Whether this replica has yet to catch up with the old voters. It should not promise a ballot for all keys before
-    /// that: it would refuse the entries that it has missed, and each would need a proposal.
+    /// that: it would refuse the entries that it has missed, and each would need a proposal. A slow voter is not
+    /// waited for, since its reads may hang for good.
     /// </summary>
-    public bool IsBehind => IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted);
+    public bool IsBehind =>
+        IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted - cluster.Replicas.Avoided);
 
     /// <summary>
     /// Whether the disk was added to the cluster and has not caught up since. It votes, but owns no keys, serves no
@@ -51,7 +53,8 @@ internal sealed class CatchUpService(
             if (_isFilled || voters.Voting is not { } configuration) return false;
             var quorum = cluster.Replicas.Quorum;
             var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone;
-            var voting = cluster.Replicas.Where(link => link.IsVoting) & quorum.Old.Counted;
+            var voting = (cluster.Replicas.Where(link => link.IsVoting) - cluster.Replicas.Avoided)
+                & quorum.Old.Counted;
             if (!isNew || (quorum.Old.HasMajority(voting) && IsUpToDateWith(voting))) _isFilled = true;
             return !_isFilled;
         }

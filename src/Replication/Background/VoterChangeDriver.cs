@@ -21,9 +21,14 @@ internal sealed class VoterChangeDriver(
     private volatile string? _problem;
     private ClusterConfiguration? _configuration;
 
-    /// <summary>When the new voters were last seen with a majority, and all new disks were last reached.</summary>
-    private long _hadMajorityAt;
-    private long _wereReachedAt;
+    /// <summary>
+    /// When the new voters were first found without a majority; null while they have one. The last time that they had
+    /// one would not do, because a step of the handover may take minutes.
+    /// </summary>
+    private long? _noMajoritySince;
+
+    /// <summary>When a new disk was first found absent; null while all are reached.</summary>
+    private long? _diskAbsentSince;
     private bool _wasProposed;
     private bool _isDrained;
 
@@ -80,7 +85,7 @@ internal sealed class VoterChangeDriver(
     private void Restart(ClusterConfiguration? mine)
     {
         (_configuration, _handover, _problem, _wasProposed, _isDrained) = (mine, null, null, false, false);
-        _hadMajorityAt = _wereReachedAt = cluster.Clock.Now;
+        _noMajoritySince = _diskAbsentSince = null;
     }
 
     /// <summary>Takes the next step toward finishing or canceling a change of the voters.</summary>
@@ -96,11 +101,13 @@ internal sealed class VoterChangeDriver(
         var quorum = mine.ToQuorum();
         var voting = cluster.Replicas.Where(link => link.IsVoting);
         // Without a majority of the old voters, it may be this node that is cut off.
-        if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _hadMajorityAt = cluster.Clock.Now;
-        if ((mine.NewDisks - voting).IsEmpty) _wereReachedAt = cluster.Clock.Now;
+        if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _noMajoritySince = null;
+        else _noMajoritySince ??= cluster.Clock.Now;
+        if ((mine.NewDisks - voting).IsEmpty) _diskAbsentSince = null;
+        else _diskAbsentSince ??= cluster.Clock.Now;
         if ((_problem = ProblemOf(mine, voting)) is not null)
         {
-            if (cluster.Clock.Now - _hadMajorityAt >= Patience) await CancelAsync(mine, mine.Target - voting);
+            if (cluster.Clock.Now - _noMajoritySince >= Patience) await CancelAsync(mine, mine.Target - voting);
             return false;
         }
         return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine, cancellation);
@@ -112,17 +119,17 @@ internal sealed class VoterChangeDriver(
         if (!outdated.IsEmpty) return $"an older program has begun it, so {outdated} must be up and upgraded";
         var quorum = mine.ToQuorum();
         if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";
-        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Clock.Now - _wereReachedAt < Patience
+        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Clock.Now - _diskAbsentSince < Patience
             ? $"{cluster.Self} does not reach {absent}"
             : null;
     }
 
     /// <summary>
-    /// Whether this node runs the handover, as the first of the given nodes by name, not counting peers that are giving
-    /// up their keys. Several handovers would be safe, but each seal costs every busy key a prepare.
+    /// Whether this node runs the handover, as the first of the given nodes by name, not counting peers that are slow
+    /// or giving up their keys. Several handovers would be safe, but each seal costs every busy key a prepare.
     /// </summary>
-    private bool IsFirst(NodeSet able) =>
-        able.Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
+    private bool IsFirst(NodeSet able) => (able - cluster.Replicas.Avoided)
+        .Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
 
     private async Task<bool> HandOverAsync(ClusterConfiguration mine, CancellationToken cancellation)
     {

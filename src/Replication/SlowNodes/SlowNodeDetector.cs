@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.SlowNodes;
 /// </summary>
 /// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
 internal sealed class SlowNodeDetector(
-    ClusterContext cluster, PeerLinks links, RowFetcher rows, CommitMonitor commits, Func<bool> isFilling, ILogger log)
+    ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling, ILogger log)
 {
     /// <summary>
     /// The longest ping delay that never counts as slow, in thousandths of <c>timing.suspicion</c> (milliseconds by
@@ -39,6 +39,11 @@ internal sealed class SlowNodeDetector(
     /// briefly.
     /// </summary>
     private const int CutOffAfter = 3;
+
+    /// <summary>
+    /// After how many sampling intervals a scan counts as a read that hangs. Without clients, only scans read the disk.
+    /// </summary>
+    private const int ScanHangsAfter = 20;
 
     /// <summary>The lock for the judges and the verdict.</summary>
     private readonly Lock _gate = new();
@@ -108,8 +113,9 @@ internal sealed class SlowNodeDetector(
                 : 0;
 
         // A read that hangs has no duration yet.
-        var stuck = rows.Reads.LongestRunning;
-        var read = stuck >= Interval ? stuck : rows.Durations.TakeMedian();
+        var stuck = replica.Rows.Reads.LongestRunning;
+        if (replica.Scans.LongestRunning is var scan && scan >= ScanHangsAfter * Interval) stuck = scan;
+        var read = stuck >= Interval ? stuck : replica.Rows.Durations.TakeMedian();
         _report = new()
         {
             LatePeers = SampleAnswers(),

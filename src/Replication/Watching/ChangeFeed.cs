@@ -60,11 +60,17 @@ internal sealed class ChangeFeed(
     private long _end;
     private long _epoch;
 
+    /// <summary>When the feed's running read of the store began; the highest value if none is running.</summary>
+    private long _readingSince = long.MaxValue;
+
     private IAcceptorStore Store => replica.Store;
 
     public BacklogPages Backlog { get; } = new(replica.Store, replica.Scans);
 
     public int Watchers => Volatile.Read(ref _readers);
+
+    /// <summary>Whether the feed has been waiting for the disk for so long that the disk counts as hanging.</summary>
+    public bool Hangs => Volatile.Read(ref _readingSince) <= cluster.Clock.Now - cluster.Timing.Suspicion;
 
     /// <summary>
     /// The sequence number of the latest watermark, a record of how far catch-up had got (see
@@ -250,7 +256,9 @@ internal sealed class ChangeFeed(
         while (true)
         {
             var before = Store.LastChange;
+            Volatile.Write(ref _readingSince, cluster.Clock.Now);
             var page = Store.Changes(_end, Page);
+            Volatile.Write(ref _readingSince, long.MaxValue);
             var isWhole = page.Count < Page && Store.LastChange == before;
             Append(page, isWhole ? before : 0, number, peers);
             if (page.Count < Page) return;

@@ -81,7 +81,7 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// </summary>
     internal void Tick()
     {
-        _stalledTicks = _isStalled() ? _stalledTicks + 1 : 0;
+        _stalledTicks = IsStalled() ? _stalledTicks + 1 : 0;
         if (_stalledTicks > Patience) Interlocked.Exchange(ref _interruption, new()).Cancel();
         // A full replica stores no value that would wake its watchers: they must turn to the peers (rule R142).
         if (_context.Peers.Needed.Length > 0) _context.Feed.WakeAll();
@@ -94,6 +94,8 @@ public sealed class WatchHub : IWatchable, IDisposable
         _stop.Dispose();
         _interruption.Dispose();
     }
+
+    private bool IsStalled() => _isStalled() || _context.Feed.Hangs;
 
     private ChangeFeed NewFeed() => new(_replica, _cluster, _turns, _reads, CatchUpProgress);
 
@@ -117,7 +119,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
         if (_cluster.Replicas.LacksMajority)
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
-        if (_stalledTicks > Patience && _isStalled())
+        if (_stalledTicks > Patience && IsStalled())
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches too few voters, or its disk hangs.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");

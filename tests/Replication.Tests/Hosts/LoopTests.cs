@@ -29,7 +29,7 @@ public sealed class LoopTests
             "FileWatch.RunAsync", "PeerConnection.RestAsync", "PeerLink.PingLoopAsync", "RunFinder.RunAsync",
             "RowUpkeep.RepeatAsync", "RowUpkeep.RepeatAsync", "RowUpkeep.RepeatAsync", "Scrubber.RunAsync",
             "SharePreparer.RunAsync", "SlotCleaner.RunAsync", "SlowNodeDetector.RunAsync", "Verifier.RunAsync",
-            "VoterChangeDriver.RunAsync");
+            "VoterChangeDriver.RunAsync", "BackgroundWork.CheckWatchesAsync");
         var nodes = NodeSet.First(2).ToArray()
             .ToDictionary(node => node, _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
         var options = new NodeOptions(Samples.A, folder.Path, nodes, HostCluster.Quick);
@@ -98,6 +98,27 @@ public sealed class LoopTests
         await cluster.SetAsync("A", "later", "2");
         await resumed.SeesAsync("later=2");
         Assert.Empty(cluster.Fatal);
+    }
+
+    /// <remarks>Rule R143.</remarks>
+    [Fact, Tier(2)]
+    public async Task A_feed_whose_read_hangs_ends_its_watches()
+    {
+        using var repaired = new ManualResetEventSlim();
+        await using var cluster = new HostCluster("A") { Timing = HostCluster.Quick with { Suspicion = 1000 } };
+        var disk = cluster.Gates["A"] = new(cluster.Disks["A"]);
+        await cluster.FormAsync();
+        await using var watch = await Follower.StartAsync(cluster["A"]);
+        disk.ReadingChanges = repaired.Wait;
+        try
+        {
+            await cluster.SetAsync("A", "k", "1");
+            await Poll.UntilAsync("the watch ends", () => watch.HasEnded);
+        }
+        finally
+        {
+            repaired.Set();
+        }
     }
 
     [Fact]

@@ -27,6 +27,7 @@ internal static class VoterChangeScenarios
             ["used-disk"] = (3, UsedDisk),
             ["late-cancel"] = (3, LateCancel),
             ["new-voters-die"] = (1, NewVotersDie),
+            ["restart-after-long-step"] = (1, RestartAfterLongStep),
             ["unfinished-decision"] = (5, UnfinishedDecision),
             ["unlisted"] = (3, Unlisted),
             ["one-of-two"] = (2, OneOfTwo),
@@ -58,13 +59,14 @@ internal static class VoterChangeScenarios
     /// <returns>Null when every promise was kept, else what a reader needs to see why not.</returns>
     public static string? CheckTheme(int seed, string name)
     {
+        var operation = name == "restart-after-long-step" ? 8000 : 1500; // also limits a step of the handover
         var plan = new ShellPlan(seed)
         {
             Voters = All[name].Voters,
             Spares = All[name].Voters == 2 ? 0 : 3,
             Keys = 3,
             HasSystemKey = true,
-            Timing = new(Operation: 1500, Round: 300, Ping: 50, Suspicion: 400, CatchUp: 100, Grace: 1000),
+            Timing = new(operation, Round: 300, Ping: 50, Suspicion: 400, CatchUp: 100, Grace: 1000),
         };
         var world = new ShellWorld(plan, null);
         using var processor = new Processor();
@@ -82,6 +84,22 @@ internal static class VoterChangeScenarios
         {
             foreach (var node in world.Nodes) node.Process?.Kill();
         }
+    }
+
+    /// <summary>The time that a step of the handover takes does not count as an absence of the new voters.</summary>
+    private static void RestartAfterLongStep(Stage stage)
+    {
+        const int LongerThanPatience = 5000;
+        stage.Write('A', Key.From("k"), 1);
+        stage.Begin('A', new(Add: Stage.Set("B")));
+        stage.Until("A hands over", () => stage['A'].Host!.Voters is { Filling.IsEmpty: true, Progress: not null });
+        stage['B'].Disk.ReadTime = 2 * LongerThanPatience;
+        stage.Pass(LongerThanPatience);
+        stage.Crash("B");
+        stage['B'].Disk.ReadTime = 0;
+        stage.Pass(1000);
+        stage.Start("B");
+        stage.UntilVoters("AB");
     }
 
     /// <summary>A removed node could not find out what became of a change, so none is open at its removal.</summary>
