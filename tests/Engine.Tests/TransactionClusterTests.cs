@@ -67,6 +67,32 @@ public sealed class TransactionClusterTests : ThreeEngines
         static long SumOf(WriteResult result) => result.OrThrow(Shared.Text).Number!.Value;
     }
 
+    /// <remarks>Rule R109. Few keys are measured under their locks, and many before they are locked.</remarks>
+    [Theory]
+    [InlineData(1), InlineData(12)]
+    public async Task A_retry_gets_its_first_result_although_that_made_the_keys_too_large(int counters)
+    {
+        Key[] compared = [.. Enumerable.Range(0, 8).Select(i => Key.From($"large{i}"))];
+        foreach (var key in compared) await Engines[0].ChangeAsync(Anyone, key, Put(1_000_000), default);
+        var increments = Enumerable.Range(0, counters)
+            .Select(i => new KeyOperation(Key.From($"counter{i}"), Change.Increment(default, 1)));
+        var request = new TransactionRequest(
+            [.. compared.Select(key => new KeyCondition(key, Condition.Exists))],
+            [.. increments, new(Shared, Put(500_000))], []);
+        Assert.True((await TransactAsync(0, request with { Idempotency = new("once") })).Succeeded);
+
+        foreach (var age in new[] { TimeSpan.Zero, TimeSpan.FromSeconds(1) })
+        {
+            var again = await TransactAsync(1, request with { Idempotency = new("once") { Age = age } });
+            Assert.True(again.IsRetry);
+            Assert.Equal(1, again.Results[0].Written!.OrThrow("").Number);
+        }
+        var other = await Engines[2].TransactAsync(Anyone, request with { Idempotency = new("new") }, _ => 0, default);
+        Assert.IsType<WriteResult.TooLong>(other.OrThrow().Result);
+
+        static Change Put(int bytes) => Change.Set(default, new Value(new byte[bytes], Value.Binary));
+    }
+
     [Fact]
     public async Task Drafts_stop_growing_long_before_they_fill_the_memory()
     {

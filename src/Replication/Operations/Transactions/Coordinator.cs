@@ -42,9 +42,14 @@ internal sealed class Coordinator(
         if (!plan.MayBeRetried) return await CarryOutAsync(plan, stamp, deadline);
         var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
-        return result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull }
-            ? cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result)
-            : result;
+        if (result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
+            result = cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result);
+
+        // An earlier attempt may be what made the keys too large. A refusal would hide its commit (rule R109). The
+        // writes are measured only after such an attempt has been ruled out.
+        if (result is WriteResult.TooLong && result != TransactionPlan.TooMuchWritten && stamp.Fingerprint != 0)
+            return await _instant.FindEarlierAsync(plan, stamp, deadline) ?? result;
+        return result;
 
         Change Dated(Change request) =>
             cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
@@ -70,13 +75,7 @@ internal sealed class Coordinator(
     {
         if (plan.MayWrite.Count > 0)
         {
-            if (await _size.RefusalAsync(plan, deadline) is { } tooLarge)
-            {
-                if (!stamp.IsRetry) return tooLarge;
-
-                // An earlier attempt may be what made the keys too large. A refusal would hide its commit (rule R109).
-                return await _instant.TryAsync(plan, stamp, deadline) ?? tooLarge;
-            }
+            if (await _size.RefusalAsync(plan, deadline) is { } tooLarge) return tooLarge;
             if (await LockAsync(plan, stamp, deadline) is { } locked) return locked;
         }
 

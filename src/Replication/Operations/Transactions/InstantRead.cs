@@ -20,6 +20,9 @@ internal sealed class InstantRead(
     /// </summary>
     private const int Tries = 2;
 
+    /// <summary>How many keys are read in parallel to find an earlier attempt: each value may have 1 MiB.</summary>
+    private const int SearchedTogether = 8;
+
     /// <summary>Tries to decide a transaction without locks.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
     /// <param name="first">The states from which the further keys of the plan were named.</param>
@@ -53,6 +56,41 @@ internal sealed class InstantRead(
                     cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
         }
         return null;
+    }
+
+    /// <summary>
+    /// Looks for an earlier attempt of a transaction whose keys are too large to be read together. Only the keys that
+    /// it may write can have its id, and a receipt needs no single instant.
+    /// </summary>
+    /// <returns>Null if no earlier attempt has committed.</returns>
+    public async Task<WriteResult?> FindEarlierAsync(TransactionPlan plan, Change stamp, Deadline deadline)
+    {
+        // A few keys usually rule out an earlier attempt, which saves reading up to a gigabyte for a refusal.
+        if (plan.MayWrite.Count > SearchedTogether && plan.IsRuledOut is { } isRuledOut)
+        {
+            var few = plan.MayWrite.Take(SearchedTogether).ToHashSet();
+            var sample = plan with
+            {
+                MayWrite = few,
+                IsRuledOut = isUntouched => isRuledOut(index => few.Contains(index) && isUntouched(index)),
+            };
+            if (await FindEarlierAsync(sample, stamp, deadline) is null) return null;
+        }
+        var found = new Dictionary<int, Entry>();
+        var empty = Value.FromText("");
+        foreach (var indexes in plan.MayWrite.Chunk(SearchedTogether))
+        {
+            var part = plan with { Keys = [.. indexes.Select(i => plan.Keys[i])], MaxReadBytes = long.MaxValue };
+            var proven = await ProveTogetherAsync(part, new (Ballot, ProvenEntry?)[indexes.Length]);
+            var got = await Task.WhenAll(part.Keys.Select((key, i) => GetAsync(key, proven?[i], deadline)));
+            if (got.Contains(null)) return cluster.Refusals.Unanswered;
+            foreach (var (index, entry) in indexes.Zip(EntriesOf(got!)))
+                found[index] = entry.IsTombstone ? entry : entry with { Value = empty }; // only its ids are needed
+        }
+        var unread = Entry.Unwritten(found.Values.First().Epoch, baseRevision: 1);
+        Entry[] entries = [.. plan.Keys.Select((_, index) => found.GetValueOrDefault(index, unread))];
+        var states = TransactionRules.States(entries);
+        return (await EarlierCommits.FindAsync(cluster, plan, stamp, entries, states, deadline)).Earlier;
     }
 
     /// <summary>
