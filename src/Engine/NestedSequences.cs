@@ -2,7 +2,8 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// Keeps a worker that consumes one sequence, such as "q1", from getting the entries of a sequence with a longer
-/// prefix, such as "q10". The keys of the two even sort among each other.
+/// prefix, such as "q10". The keys of the two even sort among each other. Also keeps every worker from getting the
+/// last position of a sequence (its head), without which positions would be issued again.
 /// </summary>
 /// <param name="isSequence">
 /// Tells whether a prefix is a sequence, that is, whether a key holds its last position.
@@ -22,6 +23,9 @@ internal sealed class NestedSequences(
     /// <returns>The offered key; if it belongs to another sequence, the first key that does not.</returns>
     public async ValueTask<ListResult> SkipAsync(ListResult offered)
     {
+        if (offered.Keys is [var head] && SequenceKeys.PrefixOfHead(head.Key.Text) is not null
+            && SequenceKeys.PrefixOfHead(query.Prefix) is null)
+            return await SkipHeadsAsync();
         if (query.Prefix == "" || offered.Keys is not [var first] || await OtherOfAsync(first) is null
             || !await isSequence(query.Prefix))
             return offered;
@@ -40,6 +44,20 @@ internal sealed class NestedSequences(
                     ? rest with { After = end }
                     : rest with { Limit = Math.Min(4 * rest.Limit, Limits.PageKeys) };
         }
+    }
+
+    /// <summary>Asks for the next key on either side of the heads, in a range that includes some of them.</summary>
+    private async ValueTask<ListResult> SkipHeadsAsync()
+    {
+        var below = query with { To = SequenceKeys.Heads };
+        var above = query with { From = SequenceKeys.Heads[..^1] + '0' }; // '0' follows '/'
+        ListQuery[] sides = query.Descending ? [above, below] : [below, above];
+        foreach (var side in sides.Where(side => side.Problem is null))
+        {
+            var page = await list(side);
+            if (page is not { Keys: [], Cursor: null, Error: null }) return page;
+        }
+        return new([], null);
     }
 
     /// <returns>The prefix of the other sequence that has this entry; null if there is none.</returns>

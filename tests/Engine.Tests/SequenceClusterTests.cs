@@ -8,6 +8,27 @@ public sealed class SequenceClusterTests : ThreeEngines
 
     private static readonly Key Prefix = Key.From("log/");
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_take_gets_the_head_of_a_sequence_only_if_its_prefix_names_the_heads(bool descending)
+    {
+        foreach (var key in new[] { "A", "_sequences/a/", "_sequences/b/", "_sequences0", "z" })
+            await Engines[0].ChangeAsync(Anyone, Key.From(key), Change.Increment(default, 1), default);
+        var all = new ListQuery("", null, 1) { Descending = descending };
+        Assert.Empty(await DrainAsync(all with { From = "_sequences/a", To = "_sequences/c" }));
+        Assert.Equal(["A", "_sequences0", "z"], await DrainAsync(all));
+        Assert.Empty(await DrainAsync(all with { Prefix = "_seq" }));
+        Assert.Equal(["_sequences/a/", "_sequences/b/"], await DrainAsync(all with { Prefix = "_sequences/" }));
+
+        async Task<List<string>> DrainAsync(ListQuery range)
+        {
+            var keys = new List<string>();
+            while ((await Engines[0].TakeAsync(Anyone, range, null, _ => 0, default)).OrThrow() is { Entry: { } taken })
+                keys.Add(taken.Key.Text);
+            return [.. keys.Order(StringComparer.Ordinal)];
+        }
+    }
+
     [Fact]
     public async Task A_push_sent_to_two_nodes_gets_one_position_and_a_reader_passes_over_none()
     {
