@@ -48,6 +48,14 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
+    public async Task A_range_delete_that_begins_with_a_cursor_is_logged()
+    {
+        foreach (var prefix in new[] { "a", "a", "b" })
+            (await _engine.DeleteRangeAsync(Admin, new() { Prefix = prefix }, ".", default)).OrThrow();
+        Assert.Equal("ab".Select(name => $"Requested by a door: a delete with prefix={name} (continued)"), _log.Audit);
+    }
+
+    [Fact]
     public async Task Forbidden_requests_are_not_logged()
     {
         await AdministerAsync(new(new("a writer", Role.Write, []), DoorRules.Default));

@@ -11,6 +11,9 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
 {
     public const string Category = "OrleansKv.Audit";
 
+    /// <summary>The most runs that are remembered, since any writer can start one. Others log every request.</summary>
+    private const int MaxRuns = 1024;
+
     private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -40,11 +43,16 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     /// Logs a range delete, which needs no admin but can remove as much as a clear. Keys are escaped, because they may
     /// contain line breaks.
     /// </summary>
-    internal void RecordDelete(Caller caller, KeyRange range)
+    /// <param name="hasCursor">
+    /// Whether the request continues a delete. Such steps are logged once a minute, because a cursor does not prove
+    /// that there was a first step.
+    /// </param>
+    internal void RecordDelete(Caller caller, KeyRange range, bool hasCursor)
     {
         var action = "a delete with" + Part("prefix", range.Prefix) + Part("from", range.From) + Part("to", range.To)
             + Part("application", caller.Application);
-        Log.Requested(log, caller.Grant.Holder, action);
+        if (hasCursor) action += " (continued)";
+        if (!hasCursor || IsNewRun(caller, action)) Log.Requested(log, caller.Grant.Holder, action);
 
         static string Part(string name, string? key) => key is null or "" ? "" : $" {name}={Uri.EscapeDataString(key)}";
     }
@@ -60,7 +68,8 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
             foreach (var (run, loggedAt) in _runs)
                 if (time.GetElapsedTime(loggedAt) >= RunPause)
                     _runs.Remove(run);
-            return _runs.TryAdd((caller.Grant.Holder, caller.Application, action), time.GetTimestamp());
+            var key = (caller.Grant.Holder, caller.Application, action);
+            return _runs.Count < MaxRuns ? _runs.TryAdd(key, time.GetTimestamp()) : !_runs.ContainsKey(key);
         }
     }
 }

@@ -29,7 +29,7 @@ public static class Folders
     {
         if ((RefusalOf(FolderWalk.ProblemOfDelete(range), cursor) ?? caller.Lacks(Role.Write, range.Prefix)) is { } no)
             return no;
-        if (string.IsNullOrEmpty(cursor)) engine.Audit.RecordDelete(caller, range);
+        engine.Audit.RecordDelete(caller, range, hasCursor: !string.IsNullOrEmpty(cursor));
         // Another interface may have stored longer keys than this one accepts.
         var walk = new Walk(engine, caller with { Rules = caller.Rules with { HasNodeLimits = false } });
         return await ResultOfAsync(walk.DeleteAsync(range, cursor, cancellation));
