@@ -172,6 +172,14 @@ public class ApplicationCommands
     }
 
     [Fact]
+    public async Task An_export_names_the_applications_that_it_leaves_out()
+    {
+        await using var cluster = await FilledAsync();
+        Assert.Contains("these applications: bank, shop.", $"{(await cluster.RunAsync("export")).Error}");
+        Assert.Empty($"{(await cluster.RunAsync("export", "--application", "shop")).Error}");
+    }
+
+    [Fact]
     public async Task Clearing_an_application_deletes_its_keys_and_no_others()
     {
         await using var cluster = await FilledAsync();

@@ -6,8 +6,8 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// 'export': every key with its value, in key order. Each entry is read linearizably; the export as a whole is not
-/// a snapshot.
+/// 'export': the keys of one application, or those outside all applications, with their values and in key order. Each
+/// entry is read linearizably; the export as a whole is not a snapshot.
 /// </summary>
 internal sealed class Export(
     Terminal terminal, StoreClient client, ServerChoice servers, string file, bool json)
@@ -36,11 +36,31 @@ internal sealed class Export(
         if (json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
         else if (!_isOutput || terminal.ErrorIsTerminal)
             terminal.Error.WriteLine($"Exported {Print.Count(_entries, "key")}.");
+        if (prefix == "" && client.Access.Application is null) await NameApplicationsAsync(cancellation);
         if (_entries > 0) return ExitCode.Ok;
         if (prefix == "" && client.Access.Application is not null)
             terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
         if (Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
+    }
+
+    /// <summary>Names the applications, so that the export is not mistaken for a copy of the whole store.</summary>
+    private async Task NameApplicationsAsync(CancellationToken cancellation)
+    {
+        string omitted;
+        try
+        {
+            var names = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
+            if (names.Count == 0) return;
+            omitted = $"the keys of these applications: {string.Join(", ", names)}";
+        }
+        catch (CliException)
+        {
+            omitted = "the keys of applications, if there are any"; // the export itself has succeeded
+        }
+        Print.Warning(
+            terminal,
+            $"The export leaves out {omitted}. Export each with --application NAME, or use 'kv backup'.", json);
     }
 
     private async Task WriteAsync(Stream stream, string prefix, CancellationToken cancellation)

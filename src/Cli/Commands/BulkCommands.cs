@@ -56,7 +56,7 @@ internal static class BulkCommands
         };
         var options = new ClientOptions();
         var command = new Command(
-            "export", "Write every key and value as JSON lines, in key order.") { file, prefix };
+            "export", "Write keys and values as JSON lines, by default without applications.") { file, prefix };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
