@@ -180,6 +180,36 @@ public class ApplicationCommands
     }
 
     [Fact]
+    public async Task The_advice_after_an_interrupted_restore_of_one_application_keeps_its_live_keys()
+    {
+        await using var cluster = await FilledAsync();
+        var file = cluster.PathOf("backup");
+        await cluster.RunAsync("backup", file);
+        await cluster.RunAsync("del", "a", "--application", "shop");
+        await cluster.RunAsync("set", "live", "1", "--application", "shop");
+        cluster.Fault = async context =>
+        {
+            if (!IsPart(context)) return false;
+            await FakeApi.ProblemAsync(context, 400, "Refused.");
+            return true;
+        };
+        var said = await RestoreAsync(ExitCode.Usage);
+        Assert.DoesNotContain("kv clear", said, StringComparison.Ordinal);
+        Assert.Contains("run the same command again", said, StringComparison.Ordinal);
+
+        cluster.Fault = _ => Task.FromResult(false);
+        await RestoreAsync(ExitCode.ConditionFailed);
+        Assert.Equal(["a", "b", Member, "live"], await KeysAsync(cluster, "--application", "shop"));
+
+        async Task<string> RestoreAsync(int code)
+        {
+            var terminal = cluster.Terminal();
+            terminal.RawInput = await File.ReadAllBytesAsync(file);
+            return await FailAsync(terminal, code, "restore", "-", "--application", "shop");
+        }
+    }
+
+    [Fact]
     public async Task Clearing_an_application_deletes_its_keys_and_no_others()
     {
         await using var cluster = await FilledAsync();

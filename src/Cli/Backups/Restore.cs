@@ -423,8 +423,8 @@ internal sealed class Restore(
         {
             _isSaving = false;
             terminal.Error.WriteLine(
-                $"The progress cannot be saved ({e.Message.TrimEnd('.')}): after an interruption, "
-                + $"{HowToClear(progress)} and restore again.");
+                $"The progress cannot be saved ({e.Message.TrimEnd('.')}), so the restore cannot resume after an "
+                + $"interruption. {HowToRepeat(progress)}");
         }
     }
 
@@ -432,21 +432,26 @@ internal sealed class Restore(
     {
         var again = _isSaving
             ? " Run the same command again to resume there."
-            : $" Before you restore again, {HowToClear(_progress!)}.";
+            : $" {HowToRepeat(_progress!)}";
         var all = Print.Count(reader.Header.Totals.Keys, "key");
         return new(code, $"{why}, after {_progress!.Done.Entries:N0} of {all}.{again}");
     }
 
     /// <summary>
-    /// Tells the user how to remove a half-finished restore. 'kv clear' keeps applications, so each needs its own
+    /// Tells the user how to repeat a half-finished restore. 'kv clear' keeps applications, so each needs its own
     /// command, except those that existed before the restore and must be kept.
     /// </summary>
-    private string HowToClear(RestoreProgress progress)
+    private string HowToRepeat(RestoreProgress progress)
     {
-        if (Named is not null) return $"delete every key of the application with 'kv clear --application {Named}'";
+        // The application may be in use, and a restore does not need it to be empty.
+        if (Named is not null)
+            return "To create the keys that are still missing, run the same command again. It will report those that "
+                + "this run has restored as already existing.";
         var commands = options.Contents.Names.Except(progress.Present ?? [])
             .Select(name => $"'kv clear --application {name}'");
-        return $"clear the cluster with {string.Join(" and ", commands.Prepend("'kv clear'"))}";
+        var clears = string.Join(" and ", commands.Prepend("'kv clear'"));
+        return $"Before you restore again, clear the cluster with {clears}. That also deletes what clients have "
+            + "written there since the restore began.";
     }
 
     private void Report(RestoreCounts done)
@@ -459,7 +464,8 @@ internal sealed class Restore(
             terminal.Error.WriteLine(
                 $"{Print.Count(done.ExistingInApplications, "key")} of applications already existed. To get "
                 + "the saved values, restore into a new cluster, or after 'kv clear --application "
-                + $"{Named ?? "NAME"}', while no client uses the application.");
+                + $"{Named ?? "NAME"}', while no client uses the application. The clear also deletes keys that the "
+                + "backup does not have.");
         if (done.ExistingHeads > 0)
             terminal.Error.WriteLine(
                 $"Clients pushed onto {Print.Count(done.ExistingHeads, "sequence")} before the restore could reserve "
