@@ -1,4 +1,8 @@
 using Microsoft.AspNetCore.Http;
+using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Commands;
+using OrleansKv.Cli.Local;
+using OrleansKv.Cli.Nodes;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
@@ -45,6 +49,26 @@ public sealed class NodeChanges : IAsyncLifetime
     {
         Assert.Equal(0, await _terminal.RunAsync("node", "remove", nodes, "--detach"));
         Assert.Equal($"warning: The cluster will tolerate {tolerated}\n", $"{_terminal.Error}");
+    }
+
+    [Fact]
+    public async Task A_data_folder_is_not_moved_on_the_word_of_a_node_without_a_majority()
+    {
+        _isReady = false;
+        var home = new Home(_cluster.PathOf("home"));
+        var file = home.MakeCluster(5000, isFree: _ => true);
+        var store = Directory.CreateDirectory(Path.Combine(home.DataFolder("F"), "store")).FullName;
+        var options = new ClientOptions();
+        var command = new System.CommandLine.Command("add");
+        options.AddTo(command);
+        using var connection = options.Connect(command.Parse(""), _terminal.Terminal);
+        using var seen = new ClusterWatch(TimeProvider.System, connection);
+        await seen.PollAsync(default);
+        using var own = new OwnNodes(_terminal.Terminal, new LocalCluster(home, file, TimeProvider.System), false);
+
+        var refused = await Assert.ThrowsAsync<CliException>(() => own.StartAsync(["F"], seen, default));
+        Assert.Contains("no node is ready to confirm", refused.Message, StringComparison.Ordinal);
+        Assert.True(Directory.Exists(store));
     }
 
     [Fact]

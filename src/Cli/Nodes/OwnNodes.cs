@@ -40,8 +40,15 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
     {
         if (nodes.Count == 0 || seen.Newest is not { Voters: not null } status) return [];
         using var held = Home.Lock();
-        var program = NodeLauncher.Of(terminal, Home);
         string[] outside = [.. nodes.Where(node => !status.HasMember(node))];
+        // Nodes without a majority may have missed the change that made this folder a voter's.
+        if (!seen.Answers.Any(answer => answer.Ready)
+            && outside.FirstOrDefault(node => HasData(node) && seen.Of(node)?.Removed != true) is { } unsure)
+            throw new CliException(
+                ExitCode.NotReady,
+                $"{unsure} has a data folder, and no node is ready to confirm that {unsure} is not a voter. Nothing "
+                + "was changed: start a majority of the voters, and try again.");
+        var program = NodeLauncher.Of(terminal, Home);
         foreach (var node in outside)
         {
             // Its folder may be that of a removed node, or of a canceled change.
@@ -83,10 +90,13 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
 
     public void Dispose() => cluster.Dispose();
 
+    private bool HasData(string node) =>
+        Directory.Exists(Home.DataFolder(node)) && Directory.EnumerateFileSystemEntries(Home.DataFolder(node)).Any();
+
     private void MoveFolderAside(string node)
     {
+        if (!HasData(node)) return;
         var folder = Home.DataFolder(node);
-        if (!Directory.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any()) return;
         var aside = Home.FreeName($"{folder}.old");
         DurableFile.Rename(folder, aside);
         Report($"Moved the earlier data folder of {node} to {aside}.");
