@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OrleansKv.Consensus;
 using OrleansKv.Silo.Recovery;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Silo.Tests;
 
@@ -24,6 +26,19 @@ public sealed class OtherVotersTests
     [InlineData(null, true)]
     public void A_node_of_0_4_is_understood_without_a_code(string? problem, bool mayVote) =>
         Assert.Equal(mayVote, MayVote(new() { ["problem"] = problem }));
+
+    [Theory]
+    [InlineData(2), InlineData(3)]
+    public void A_replaced_or_added_disk_gets_a_warning_until_it_has_joined(byte number)
+    {
+        var disk = StoreIdentity.New(Guid.NewGuid(), new(number), Guid.NewGuid());
+        var before = new ClusterConfiguration(
+            Guid.NewGuid(), 1, [new(new(1), Guid.NewGuid()), new(new(2), Guid.NewGuid())]);
+        var all = before.Current | NodeSet.Of(disk.Node);
+        var joint = before.Begin(all, new Dictionary<NodeId, Guid> { [disk.Node] = disk.DiskId });
+        Assert.Contains("partly filled", OtherVoters.Warning(all, new(disk, joint)), StringComparison.Ordinal);
+        Assert.Null(OtherVoters.Warning(all, new(disk, joint.Finish())));
+    }
 
     private static bool MayVote(JsonObject status)
     {

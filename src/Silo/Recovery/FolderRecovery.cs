@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using OrleansKv.Backups;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Storage;
@@ -36,7 +37,7 @@ internal static class FolderRecovery
         var cluster = ClusterSettings.Read(config);
         using var store = StoreSalvage.Open(folder);
         await OtherVoters.RefuseAsync(cluster, folder, store, stop);
-        await WriteAsync(store, file, OtherVoters.Warning(cluster, store), stop);
+        await WriteAsync(store, file, OtherVoters.Warning(NodeSet.Of(cluster.Nodes.Keys), store.Found), stop);
     }
 
     private static async Task WriteAsync(StoreSalvage store, string file, string? warning, CancellationToken stop)

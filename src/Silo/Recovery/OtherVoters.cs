@@ -28,7 +28,7 @@ internal static class OtherVoters
         var names = NodeSet.Of(cluster.Nodes.Keys);
         // If the cluster file still lists this folder's node, it must list all its voters too, so that they can be
         // asked.
-        if (mine?.Configuration is { } configuration && Warning(cluster, store) is null
+        if (mine?.Configuration is { } configuration && !IsRemoved(store) && names.Contains(mine.Identity.Node)
             && !((configuration.Current | configuration.Target) - names).IsEmpty)
             throw new StartException(
                 $"the cluster file names the nodes {names}, but {folder} belongs to a cluster of"
@@ -53,14 +53,18 @@ internal static class OtherVoters
         store.Found is { Configuration: { } configuration } found && configuration.Find(found.Identity.Node) is null;
 
     /// <returns>
-    /// A warning if the folder's node was removed, or may have been while it was down; otherwise null.
+    /// A warning if the folder's node was removed, may have been while it was down, or was still joining; otherwise
+    /// null.
     /// </returns>
-    public static string? Warning(ClusterSettings cluster, StoreSalvage store)
+    public static string? Warning(NodeSet listed, StorePeek? found)
     {
         const string Advice = "its folder lacks everything written since. Prefer the folder of a voter, or a backup.";
-        if (store.Found is not { Identity.Node: var node, Configuration: not null }) return null;
-        if (IsRemoved(store)) return $"{node} was removed from its cluster: {Advice}";
-        return cluster.Nodes.ContainsKey(node)
+        if (found is not { Identity.Node: var node, Configuration: { } configuration }) return null;
+        if (configuration.Find(node) is null) return $"{node} was removed from its cluster: {Advice}";
+        if (configuration.NewDisks.Contains(node) && configuration.HasMember(node, found.Identity.DiskId))
+            return $"{node} had not finished joining its cluster: its disk may be only partly filled, and lack keys of"
+                + " any age. Prefer the folder of another voter, or a backup.";
+        return listed.Contains(node)
             ? null
             : $"{node} is not in the cluster file. If it was removed, {Advice}";
     }
