@@ -93,6 +93,20 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
+    public async Task The_backups_before_the_latest_three_clears_stay()
+    {
+        for (var clear = 0; clear < 4; clear++)
+        {
+            await SetAsync("k");
+            await PassHoursAsync(1);
+            await _store.ClearAsync(0, default);
+        }
+        await SetAsync("k");
+        await PassHoursAsync(3);
+        Assert.Equal([At(2), At(3), At(4), At(6), At(7)], Files);
+    }
+
+    [Fact]
     public async Task A_snapshot_during_which_the_store_is_cleared_stays_as_the_last_one_before_the_clear()
     {
         await SetAsync("k");

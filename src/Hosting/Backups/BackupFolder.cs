@@ -139,7 +139,7 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
             if (await IsIntactAsync(backup, stop))
                 intact.Add(backup);
         if (intact.ElementAtOrDefault(node.Backup.Keep - 1) is not { } oldest) return;
-        var kept = BackupRetention.Kept(intact, node.Backup.Keep, Claim().BeforeClear);
+        var kept = BackupRetention.Kept(intact, node.Backup.Keep, Claim().Pinned());
         foreach (var old in all.Except(kept).Where(old => old.Started < oldest.Started)) File.Delete(PathOf(old));
     }
 
@@ -194,7 +194,8 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         var owner = Claim();
         if (epoch <= owner.ClearEpoch) return;
         var last = await NewestAsync(added.Started, stop);
-        Save(owner with { ClearEpoch = epoch, BeforeClear = last?.Totals.Keys > 0 ? last.Started : owner.BeforeClear });
+        if (last?.Totals.Keys > 0) owner = owner.Pin(last.Started);
+        Save(owner with { ClearEpoch = epoch });
     }
 
     private async Task<BackupHeader> VerifyAsync(CancellationToken stop)

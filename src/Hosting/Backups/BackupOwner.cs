@@ -13,6 +13,25 @@ namespace OrleansKv.Hosting.Backups;
 /// <param name="BeforeClear">The start time of the last nonempty backup before the latest clear.</param>
 internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffset? BeforeClear)
 {
+    /// <summary>
+    /// How many clears before the latest keep their backup too. A restore needs an empty store, so an accidental clear
+    /// is often followed by another. The bound keeps regular clears from filling the folder.
+    /// </summary>
+    private const int EarlierClears = 2;
+
+    /// <summary>The previous values of <see cref="BeforeClear"/>, the newest first.</summary>
+    public DateTimeOffset[]? BeforeEarlierClears { get; init; }
+
+    /// <summary>The start times of the backups that are kept because a clear followed them, the newest first.</summary>
+    public DateTimeOffset[] Pinned() => BeforeClear is { } latest ? [latest, .. BeforeEarlierClears ?? []] : [];
+
+    /// <summary>Returns this record with another backup as the last one before the latest clear.</summary>
+    public BackupOwner Pin(DateTimeOffset started) => this with
+    {
+        BeforeClear = started,
+        BeforeEarlierClears = [.. Pinned().Where(other => other != started).Take(EarlierClears)],
+    };
+
     /// <returns>Null if the file is missing or damaged.</returns>
     public static BackupOwner? Read(string path)
     {
