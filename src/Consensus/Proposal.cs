@@ -48,5 +48,5 @@ public class Proposal(Change? change, long deadline)
     /// </summary>
     internal WriteResult Abandon(string reason) => WasSent
         ? new WriteResult.Unknown(reason)
-        : new WriteResult.NotApplied(WaitsFor is null ? reason : "Transactions kept the key locked for too long.");
+        : new WriteResult.NotApplied(WaitsFor is null ? reason : OutcomeTable.LockedTooLong);
 }

@@ -103,7 +103,8 @@ public sealed class TransactionTests : RespTest
         Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
         _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
         Assert.Equal(":2", await client.AskAsync("DEL a b"));
-        _store.BeforeTransaction = _ => new WriteResult.NotApplied("");
+        _store.BeforeTransaction = _ =>
+            new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
         Assert.Matches(@"^-TRYAGAIN .* \| :1$", await client.AskAsync("DEL c d", $"DEL c {keys[..1000]}"));
         Assert.Equal([("DEL", 3), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
 
@@ -230,6 +231,16 @@ public sealed class TransactionTests : RespTest
             "SET k keep", "MULTI", .. Many(moreKeys, i => $"SET k{i} v"), command, "SET k other", "EXEC", "GET k",
             "DBSIZE",
         ]));
+
+    [Fact]
+    public async Task Overload_does_not_split_a_command_on_many_keys()
+    {
+        var client = await NewClientAsync();
+        _store.BeforeTransaction = _ => new WriteResult.NotApplied("Too many operations are waiting at this node.");
+        foreach (var name in new[] { "DEL", "MGET", "MSET" })
+            Assert.StartsWith("-TRYAGAIN", await client.AskAsync(name + string.Concat(Many(129, i => $" k{i} v"))));
+        Assert.Equal(":0", await client.AskAsync("DBSIZE"));
+    }
 
     [Fact]
     public async Task No_command_follows_a_select_that_was_not_carried_out()

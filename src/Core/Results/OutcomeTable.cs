@@ -8,6 +8,12 @@ namespace OrleansKv;
 /// </summary>
 internal static class OutcomeTable
 {
+    /// <summary>Why a transaction was not applied if it lost to other transactions until its deadline.</summary>
+    internal const string Contended = "Other transactions on these keys kept coming first.";
+
+    /// <summary>Why a change or a transaction was not applied if it waited for a lock until its deadline.</summary>
+    internal const string LockedTooLong = "Transactions kept the key locked for too long.";
+
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice =
         " To find out, retry it with the same Idempotency-Key, or read the key with consistency=settled.";

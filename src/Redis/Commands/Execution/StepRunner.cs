@@ -34,9 +34,10 @@ internal static class StepRunner
         if (ended.Value is WriteResult.InsufficientStorage && call.Command.Combine is not null
             && (MaySplit(call) || call.Command.OnlyDeletes))
             return await SplitAsync(call);
-        // The large transaction was not applied. Go key by key instead of failing, as release 0.4 always did at this
-        // size.
-        if (ended.Value is WriteResult.NotApplied && call.Command.Combine is not null && MaySplit(call)
+        // So many contended keys may never be free together, so go key by key. Overload or a missing majority is no
+        // reason to give up atomicity: the client can try again.
+        if (ended.Value is WriteResult.NotApplied(OutcomeTable.Contended or OutcomeTable.LockedTooLong)
+            && call.Command.Combine is not null && MaySplit(call)
             && call.Keys.Distinct().Count() > Limits.TransactionKeys)
             return await SplitAsync(call);
         if (tooLarge is not null)

@@ -14,8 +14,10 @@ internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations,
     LocalProposers proposers, ChangeDispatcher dispatcher)
 {
-    private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("Other transactions on these keys kept coming first.");
+    private static readonly WriteResult Starved = new WriteResult.NotApplied(OutcomeTable.Contended);
+
+    private static readonly WriteResult NotBegun =
+        new WriteResult.NotApplied("The transaction could not begin before its deadline.");
 
     private readonly InstantRead _instant = new(cluster, replica, ownerClient, operations);
     private readonly TransactionSizeCheck _size = new(cluster, replica, ownerClient);
@@ -126,7 +128,7 @@ internal sealed class Coordinator(
 
         // Nothing was locked. Members with a later deadline return to the queue.
         members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-            .ForEach(member => member.SetResult(OutOfTime()));
+            .ForEach(member => member.SetResult(cluster.Refusals.Explain(NotBegun)));
     }
 
     private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
