@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Cli.Diagnosis;
+using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests;
 
@@ -24,6 +25,20 @@ public class ApplicationDiagnoses
         Assert.Equal(
             ["The silo b of shop: Killed.", "2 silos of shop: Memory."], findings.Select(each => each.Problem));
         Assert.EndsWith("kv del --application shop 'cluster/~notices/losses/b'", findings[0].Advice);
+    }
+
+    [Fact]
+    public async Task A_stored_report_can_neither_redraw_the_screen_nor_add_to_the_command_that_dismisses_it()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Report = """{"Silo":"a","Problem":"\u001b[2J\nerror: forged","Advice":"\u001b[H"}""";
+        await cluster.RunAsync("set", "cluster/~notices/losses/it's\t", Report, "--application", "shop");
+        var terminal = cluster.Terminal();
+        await terminal.RunAsync("doctor");
+        var said = $"{terminal.Out}";
+        Assert.Contains(@"shop 'cluster/~notices/losses/it'\''s'$'\u0009'''", said, StringComparison.Ordinal);
+        Assert.DoesNotContain('\u001b', said);
+        Assert.DoesNotContain("\nerror: forged", said, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -61,9 +61,9 @@ internal sealed class Doctor(Terminal terminal, Connection connection, bool json
         foreach (var finding in findings)
         {
             terminal.Out.WriteLine(finding.IsUrgent
-                ? $"{terminal.Paint("error:", Red)} {finding.Problem}"
-                : $"{terminal.Paint("warning:", Yellow)} {finding.Problem}");
-            if (finding.Advice is { } advice) terminal.Out.WriteLine($"  {advice}");
+                ? $"{terminal.Paint("error:", Red)} {Print.Visible(finding.Problem)}"
+                : $"{terminal.Paint("warning:", Yellow)} {Print.Visible(finding.Problem)}");
+            if (finding.Advice is { } advice) terminal.Out.WriteLine($"  {Print.Visible(advice)}");
         }
         if (examination.HasNoBackups)
             terminal.Error.WriteLine("note: No backup is recorded. Run 'kv backup', or set 'backup.folder'.");

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -17,13 +19,26 @@ internal static class SiloChecks
                 findings.Add(new(
                     $"The silo {notice.Silo} of {keys.Application}: {notice.Problem}",
                     $"{notice.Advice} To dismiss this report, run: kv del --application {keys.Application} "
-                    + $"'{entry.Key}'"));
+                    + ShellWord(entry.Key)));
         }
         findings.AddRange(warnings.GroupBy(notice => (notice.Problem, notice.Advice)).Select(same => new Finding(
             (same.Count() == 1 ? $"The silo {same.First().Silo}" : $"{same.Count()} silos")
             + $" of {keys.Application}: {same.Key.Problem}",
             same.Key.Advice)));
         return findings;
+    }
+
+    /// <summary>Quotes a key as one word of a shell command, without printing its control characters.</summary>
+    private static string ShellWord(string key)
+    {
+        var word = new StringBuilder("'");
+        foreach (var c in key)
+        {
+            if (c == '\'') word.Append(@"'\''");
+            else if (char.IsControl(c)) word.Append(CultureInfo.InvariantCulture, $@"'$'\u{(int)c:x4}''");
+            else word.Append(c);
+        }
+        return word.Append('\'').ToString();
     }
 
     private static SiloNotice? Read(Value value)
