@@ -64,6 +64,8 @@ public sealed class AuthTests : RespTest
     [InlineData("app", "PUBLISH news x", false)]
     [InlineData("app", "PUBSUB NUMSUB news", false)]
     [InlineData("app", "EVAL \"redis.call('publish', 'news', 1)\" 0", false)]
+    [InlineData("reader", "SCRIPT FLUSH", false)]
+    [InlineData("app", "SCRIPT FLUSH", true)]
     [InlineData("reader", "PUBLISH news x", false)]
     [InlineData("reader", "EVAL \"return redis.call('get', KEYS[1])\" 1 k", true)]
     [InlineData("reader", "EVAL \"return redis.call('set', KEYS[1], 1)\" 1 k", false)]

@@ -52,6 +52,9 @@ internal static class ScriptCommands
             case ("EXISTS", > 2):
                 return RespReply.Array(
                     call.From(2).Select(digest => (RespReply)(scripts.Find(RedisCall.Quote(digest)) is not null)));
+            case ("FLUSH", _) when call.Caller.Lacks(Role.Write) is not null:
+                throw new CommandException(
+                    $"NOPERM User {call.Session.User} has no permissions to run the 'script|flush' command");
             case ("FLUSH", _) when call.Count == 2 || (call.Count == 3 && call.Word(2) is "SYNC" or "ASYNC"):
                 scripts.Clear();
                 return RespReply.Ok;
