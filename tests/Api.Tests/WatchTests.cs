@@ -102,7 +102,7 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task The_answer_is_a_stream_that_must_not_be_cached()
     {
         using var answer = await _node.OpenAsync("/_/watch");
-        Assert.Equal("text/event-stream", answer.Content.Headers.ContentType!.ToString());
+        Assert.Equal("text/event-stream; charset=utf-8", answer.Content.Headers.ContentType!.ToString());
         Assert.True(answer.Headers.CacheControl is { NoCache: true, NoTransform: true });
         await using var body = await answer.Content.ReadAsStreamAsync();
         using var lines = new StreamReader(body);

@@ -41,7 +41,8 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         HttpContext context, IAsyncEnumerable<WatchEvent> events, bool withValues, CancellationToken ended)
     {
         var response = context.Response;
-        response.ContentType = EventStream.MediaType;
+        // Events are always UTF-8, but general HTTP clients read text without a charset as Latin-1.
+        response.ContentType = $"{EventStream.MediaType}; charset=utf-8";
         // A proxy that compresses or buffers the answer would hold events back.
         response.Headers.CacheControl = "no-cache, no-transform";
         response.Headers["X-Accel-Buffering"] = "no";
