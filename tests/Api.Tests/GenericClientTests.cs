@@ -9,6 +9,23 @@ namespace OrleansKv.Api.Tests;
 /// </summary>
 public sealed class GenericClientTests : ApiTest
 {
+    /// <summary>Generators take an integer without a format for 32 bits, which the size of a disk exceeds.</summary>
+    [Fact]
+    public async Task Every_unbounded_integer_has_a_format()
+    {
+        using var document = JsonDocument.Parse((await GetAsync("/_/openapi.json")).Body);
+        Assert.DoesNotContain(Objects(document.RootElement), schema =>
+            schema.TryGetProperty("type", out var type) && $"{type}" is "integer" or """["integer", "null"]"""
+            && !schema.TryGetProperty("format", out _) && !schema.TryGetProperty("maximum", out _));
+
+        static IEnumerable<JsonElement> Objects(JsonElement json) => json.ValueKind switch
+        {
+            JsonValueKind.Object => json.EnumerateObject().SelectMany(member => Objects(member.Value)).Append(json),
+            JsonValueKind.Array => json.EnumerateArray().SelectMany(Objects),
+            _ => [],
+        };
+    }
+
     [Fact]
     public async Task Every_request_that_the_document_describes_is_understood()
     {
