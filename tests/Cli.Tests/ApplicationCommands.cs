@@ -210,6 +210,27 @@ public class ApplicationCommands
     }
 
     [Fact]
+    public async Task An_application_needs_no_higher_floor_for_its_own_backup()
+    {
+        await using var cluster = await FilledAsync();
+        var file = cluster.PathOf("backup");
+        await cluster.RunAsync("backup", file, "--application", "bank");
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/apps/bank/_/floor") return false;
+            await FakeApi.ProblemAsync(context, 403, "Forbidden.");
+            return true;
+        };
+        foreach (var part in new string[][] { ["--key", "c"], [] })
+        {
+            await cluster.RunAsync("del", "c", "--application", "bank");
+            var run = await cluster.RunAsync(["restore", file, "--application", "bank", .. part]);
+            Assert.DoesNotContain("floor", $"{run.Error}", StringComparison.Ordinal);
+            Assert.Equal(["c"], await KeysAsync(cluster, "--application", "bank"));
+        }
+    }
+
+    [Fact]
     public async Task Clearing_an_application_deletes_its_keys_and_no_others()
     {
         await using var cluster = await FilledAsync();

@@ -265,7 +265,7 @@ internal sealed class PartialRestore(
     {
         var (target, named) = (new RestoreTarget(terminal, client, servers), client.Access.Application);
         var cluster = await target.IdentifyAsync(cancellation);
-        var isForeign = cluster.Id != $"{reader.Header.ClusterId:N}" || options.Application != named;
+        var isForeign = !cluster.IsOf(reader.Header.ClusterId) || options.Application != named;
         string[] prefixes = options.Contents.HasSequences ? [part.Text, SequenceKeys.Heads] : [part.Text];
         foreach (var prefix in isForeign ? prefixes : [])
             if (await target.RaiseFloorAsync(reader.Header.Totals.HighestRevision, named, prefix, cancellation)

@@ -180,7 +180,7 @@ internal sealed class Restore(
         if (why is not null && options.Margin > 0)
             throw CliException.Usage($"Nothing was restored, because --margin needs a higher revision floor: {why}.");
         // Within one cluster, the revisions of a key never repeat.
-        if (why is null || (cluster.Id == $"{reader.Header.ClusterId:N}" && options.Application == Named)) return;
+        if (why is null || (cluster.IsOf(reader.Header.ClusterId) && options.Application == Named)) return;
         if (Named is null)
             throw CliException.Usage(
                 $"Nothing was restored, because the revision floor cannot be raised: {why}. Upgrade the nodes, or stop "

@@ -36,6 +36,9 @@ internal static class ProgressFile
 /// <param name="ClearEpoch">The highest clear counter that any of the servers reports.</param>
 internal sealed record ClusterIdentity(string Id, long ClearEpoch)
 {
+    /// <summary>Whether this is the given cluster, or one of its applications.</summary>
+    public bool IsOf(Guid cluster) => Id.Split('/')[0] == $"{cluster:N}";
+
     /// <exception cref="CliException">No server answered in time.</exception>
     public static async Task<ClusterIdentity> AskAsync(
         StoreClient client, ServerChoice servers, TimeProvider time, CancellationToken cancellation)
