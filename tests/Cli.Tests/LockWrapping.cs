@@ -103,6 +103,39 @@ public class LockWrapping
         Assert.Equal("138\n", await OutputAsync(cluster, Script));
     }
 
+    /// <summary>The output ends only when the orphan, which has it too, has ended.</summary>
+    [LinuxFact]
+    public async Task A_job_whose_shell_gets_the_signal_before_kv_is_not_left_without_the_lock()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = "\"$@\" lock job -- sh -c '(sleep 20; echo unlocked) & kill $$'; echo $?";
+        Assert.Equal("143\n", await OutputAsync(cluster, Script));
+    }
+
+    [LinuxFact]
+    public async Task A_process_that_a_successful_command_leaves_behind_outlives_the_lock()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = "mkfifo f; \"$@\" lock job -- sh -c 'cat f &'; echo alive $? >f";
+        Assert.Equal("alive 0\n", await OutputAsync(cluster, Script));
+    }
+
+    [LinuxFact]
+    public async Task A_job_that_outlives_its_shell_gets_one_signal_and_can_clean_up()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            trap 'sh -c "echo >begun; exec sleep 1"; echo cleaned up $?; exit' TERM
+            sh -c "kill $1; exec sleep 600"
+            """);
+        const string Script = """
+            mkfifo begun
+            "$@" lock job --ttl 300 -- sh -c 'trap "read x <begun; exit 7" TERM; sh job $PPID & wait' 2>/dev/null
+            echo $?
+            """;
+        Assert.Equal("cleaned up 0\n7\n", await OutputAsync(cluster, Script));
+    }
+
     /// <summary>In the script, "$@" runs kv: its copy here needs the frameworks of the tests for a lock.</summary>
     private static Process Start(StoreCluster cluster, string script)
     {

@@ -93,8 +93,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
     }
 
     /// <summary>
-    /// Waits for a child and returns its exit code. Meanwhile it reaps other children: the lock's guard process and, if
-    /// kv is process 1, all orphans.
+    /// Waits for a child and returns its exit code. Meanwhile it reaps other children: the lock's guard process, and
+    /// the orphans that kv has adopted.
     /// </summary>
     private static int WaitFor(int id)
     {

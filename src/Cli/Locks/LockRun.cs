@@ -63,12 +63,13 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
             ["KV_LOCK_NAME"] = name,
             ["KV_LOCK_TOKEN"] = lease.Token.ToString(CultureInfo.InvariantCulture),
         };
+        var earlier = ProcessTree.AdoptOrphans();
         lock (_gate)
         {
             cancellation.ThrowIfCancellationRequested();
             if (lease.Lost.IsCancellationRequested) throw Lost(lease, " The command was not started.");
             var process = guard.Run(() => ChildProcess.Start(command, variables), lease, windDown);
-            _tree = new(process.Id, terminal.Time);
+            _tree = new(process.Id, terminal.Time, earlier);
             return process;
         }
     }

@@ -9,14 +9,19 @@ namespace OrleansKv.Cli.Locks;
 /// be found through their parent ids. They are remembered from the first signal on, because a parent may exit before
 /// its children.
 /// </summary>
-internal sealed class ProcessTree(int root, TimeProvider time)
+/// <param name="earlier">The result of <see cref="AdoptOrphans"/>; null if this process adopts none.</param>
+internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int Id, string Began)>? earlier = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>How long kv's handler may lag behind a command that the same signal has ended.</summary>
+    private static readonly TimeSpan SignalLag = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The start time of each known process by its id, to detect an id that has been reused.</summary>
     private readonly Dictionary<int, string?> _members = new() { [root] = null };
     private volatile bool _isSignaled;
     private volatile bool _isStopping;
+    private volatile bool _isTerminated;
 
     /// <summary>
     /// The signals that kv forwards to the command: all except those for job control, faults and the .NET runtime.
@@ -37,12 +42,25 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     }
 
     /// <summary>
+    /// Makes kv the parent of the orphans of a command that it is about to start. A signal to the process group can end
+    /// a shell before kv has seen its children.
+    /// </summary>
+    /// <returns>The processes that exist already, and so are not the command's; null except on Linux.</returns>
+    public static IReadOnlySet<(int Id, string Began)>? AdoptOrphans()
+    {
+        const int SetChildSubreaper = 36;
+        if (!OperatingSystem.IsLinux() || ControlProcess(SetChildSubreaper, 1, 0, 0, 0) != 0) return null;
+        return FromProc().Select(process => (process.Id, process.Began)).ToHashSet();
+    }
+
+    /// <summary>
     /// Forwards a signal. A request to stop goes to every process: a shell runs its trap only once its child has ended.
     /// Any other signal goes to the command alone, which decides what it means for its children.
     /// </summary>
     public void Forward(int signal)
     {
         var isStop = signal is Signal.Interrupt or Signal.Quit or Signal.Terminate;
+        _isTerminated |= signal == Signal.Terminate;
         _isStopping |= isStop;
         _isSignaled |= signal != Signal.Resize;
         if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
@@ -54,13 +72,20 @@ internal sealed class ProcessTree(int root, TimeProvider time)
 
     /// <summary>
     /// Ends the command's remaining descendants, so that they do not run without the lock. This applies only if the
-    /// command was asked to stop, or failed after another signal.
+    /// command was asked to stop or was killed, or failed after another signal.
     /// </summary>
-    public Task EndLeftoversAsync(int exitCode, TimeSpan windDown) =>
-        _isStopping || (_isSignaled && exitCode != 0) ? EndAsync(windDown) : Task.CompletedTask;
+    public async Task EndLeftoversAsync(int exitCode, TimeSpan windDown)
+    {
+        if (!_isStopping && earlier is not null && RunningPids().Length > 0) await Task.Delay(SignalLag, time);
+        var wasKilled = earlier is not null
+            && exitCode - 128 is Signal.HangUp or Signal.Interrupt or Signal.Quit or Signal.Terminate or Signal.Kill;
+        // A second SIGTERM would interrupt the cleanup that the first has started.
+        if (wasKilled || _isStopping || (_isSignaled && exitCode != 0))
+            await EndAsync(windDown, sendsTerminate: !_isTerminated);
+    }
 
     /// <summary>Sends SIGTERM to all processes, and SIGKILL to those still running after the given time.</summary>
-    public async Task EndAsync(TimeSpan windDown)
+    public async Task EndAsync(TimeSpan windDown, bool sendsTerminate = true)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -68,7 +93,9 @@ internal sealed class ProcessTree(int root, TimeProvider time)
             return;
         }
         var start = time.GetTimestamp();
-        foreach (var member in RunningPids()) Signal.Send(member, Signal.Terminate);
+        if (sendsTerminate)
+            foreach (var member in RunningPids())
+                Signal.Send(member, Signal.Terminate);
         while (RunningPids().Length > 0 && time.GetElapsedTime(start) + PollInterval < windDown)
             await Task.Delay(PollInterval, time);
         foreach (var member in RunningPids()) Signal.Send(member, Signal.Kill);
@@ -85,7 +112,7 @@ internal sealed class ProcessTree(int root, TimeProvider time)
         lock (_members)
         {
             var known = all.Where(p => _members.TryGetValue(p.Id, out var began) && (began ?? p.Began) == p.Began)
-                .ToArray();
+                .Union(children[Environment.ProcessId].Where(IsAdopted)).ToArray();
             var living = known.Where(p => known.All(other => other.Id != p.Parent)).ToList();
             for (var i = 0; i < living.Count; i++) living.AddRange(children[living[i].Id].Except(living).ToArray());
             _members.Clear();
@@ -93,6 +120,10 @@ internal sealed class ProcessTree(int root, TimeProvider time)
             return [.. living.Select(member => member.Id)];
         }
     }
+
+    /// <summary>Whether a child of kv belongs to the command. A daemon does not: it has its own session.</summary>
+    private bool IsAdopted(Row child) =>
+        earlier?.Contains((child.Id, child.Began)) == false && SessionOf(child.Id) == SessionOf(0);
 
     private static IEnumerable<Row> FromProc()
     {
@@ -138,6 +169,14 @@ internal sealed class ProcessTree(int root, TimeProvider time)
     [DllImport("libc", EntryPoint = "__libc_current_sigrtmin")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int FirstRealTime();
+
+    [DllImport("libc", EntryPoint = "getsid")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SessionOf(int process);
+
+    [DllImport("libc", EntryPoint = "prctl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int ControlProcess(int option, nuint second, nuint third, nuint fourth, nuint fifth);
 
     private sealed record Row(int Id, int Parent, string State, string Began);
 }
