@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.TestKit.Processes;
 
@@ -134,6 +136,18 @@ public class LockWrapping
             echo $?
             """;
         Assert.Equal("cleaned up 0\n7\n", await OutputAsync(cluster, Script));
+    }
+
+    [LinuxFact]
+    public async Task The_CA_can_come_from_a_pipe()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var now = cluster.Clock.GetUtcNow();
+        using var ca = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(now, now.AddDays(1));
+        await File.WriteAllTextAsync(cluster.PathOf("ca"), ca.ExportCertificatePem());
+        Assert.Equal("ran\n", await OutputAsync(cluster, "cat ca | \"$@\" lock job --ca /dev/stdin -- echo ran"));
     }
 
     /// <summary>In the script, "$@" runs kv: its copy here needs the frameworks of the tests for a lock.</summary>

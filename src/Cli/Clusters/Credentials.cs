@@ -15,7 +15,7 @@ internal static class Credentials
     {
         var ca = CaFile(environment, caFile) ?? (certificates is null ? null : Existing(certificates, "ca.crt"));
         var access = WithToken(environment, tokenFile) ?? new(Certificate: OfAnyNode(certificates, nodes ?? []));
-        return access with { CaFile = ca };
+        return WithCa(access, ca);
     }
 
     /// <summary>Finds the credentials for the servers of a context.</summary>
@@ -24,8 +24,15 @@ internal static class Credentials
         Func<string, string?> environment, Context context, string? caFile, string? tokenFile)
     {
         var access = WithToken(environment, tokenFile) ?? (context.TokenFile is { } file ? Read(file) : Access.None);
-        return access with { CaFile = CaFile(environment, caFile) ?? context.Ca };
+        return WithCa(access, CaFile(environment, caFile) ?? context.Ca);
     }
+
+    /// <summary>Adds a CA file that all clients of a command share, because a pipe can be read only once.</summary>
+    private static Access WithCa(Access access, string? file) => access with
+    {
+        CaFile = file,
+        Authorities = file is null ? null : new(() => ClientTls.Read(file), LazyThreadSafetyMode.PublicationOnly),
+    };
 
     private static string? CaFile(Func<string, string?> environment, string? given) =>
         given ?? Named(environment, "KV_CA");

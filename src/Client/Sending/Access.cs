@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+
 namespace OrleansKv.Client;
 
 /// <summary>A client's security settings: the CA by which it verifies nodes, and its own credentials.</summary>
@@ -22,6 +24,9 @@ internal sealed record Access(string? CaFile = null, string? Token = null, Func<
     /// Called with problems that retrying cannot fix, such as an unusable file or a rejected certificate.
     /// </summary>
     public Action<string>? Warn { get; init; }
+
+    /// <summary>The contents of <see cref="CaFile"/>, if several clients share them.</summary>
+    public Lazy<ReloadedFile<X509Certificate2Collection>>? Authorities { get; init; }
 
     /// <summary>Resolves the host names of the nodes.</summary>
     public HostNames Names { get; init; } = HostNames.System;

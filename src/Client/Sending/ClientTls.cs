@@ -9,11 +9,14 @@ namespace OrleansKv.Client;
 /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
 internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
 {
-    private readonly ReloadedFile<X509Certificate2Collection> _authorities =
-        new(caFile, content => new CertificateFile($"The CA file {caFile}", content).Certificates());
+    private readonly ReloadedFile<X509Certificate2Collection> _authorities = access.Authorities?.Value ?? Read(caFile);
 
     /// <summary>The last certificate problem logged for each node, so that retries do not flood the log.</summary>
     private readonly ConcurrentDictionary<string, string> _refusals = new();
+
+    /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
+    public static ReloadedFile<X509Certificate2Collection> Read(string file) =>
+        new(file, content => new CertificateFile($"The CA file {file}", content).Certificates());
 
     /// <exception cref="AuthenticationException">The node's certificate was refused; the message says why.</exception>
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext target, CancellationToken cancellation)
