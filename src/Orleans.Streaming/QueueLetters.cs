@@ -55,27 +55,61 @@ internal sealed class QueueLetters(
     }
 
     /// <summary>
-    /// Counts the dead letters, and deletes the oldest beyond the limits. The more there are, the less often this runs.
+    /// Counts the dead letters, and deletes those beyond the limits. The more there are, the less often this runs.
     /// </summary>
     public async Task TrimAsync(CancellationToken cancellation)
     {
         if (IsEmpty || RealTime.Clock.GetElapsedTime(_countedAt).TotalSeconds < Count / 500) return;
         _countedAt = RealTime.Clock.GetTimestamp();
-        var (added, kept, excess, bytes) = (Volatile.Read(ref _added), 0, new List<string>(), 0L);
-        var newestFirst = new KeyRange { Prefix = _prefix, Descending = true };
-        await foreach (var entry in queues.Store.Client.ListRangeAsync(newestFirst, values: false, null, cancellation)
-            .ConfigureAwait(false))
-        {
-            bytes += int.TryParse(entry.Key.Split('-')[^1], CultureInfo.InvariantCulture, out var size) ? size : 0;
-            if (kept < maxCount && bytes <= maxBytes) kept++;
-            else excess.Add(entry.Key);
-        }
-        Count = kept;
+        var added = Volatile.Read(ref _added);
+        var all = await queues.Store.Client
+            .ListRangeAsync(new KeyRange { Prefix = _prefix }, values: false, null, cancellation)
+            .Select(entry => entry.Key).ToListAsync(cancellation).ConfigureAwait(false);
+        var excess = ExcessOf(all);
+        Count = all.Count - excess.Count;
         Volatile.Write(ref _counted, added);
         foreach (var keys in excess.Chunk(100))
             await Task.WhenAll(keys.Select(key => queues.Store.DeleteAsync(key, null, cancellation)))
                 .ConfigureAwait(false);
         if (excess.Count > 0) log.LettersDropped(excess.Count, _prefix);
+    }
+
+    private static int SizeOf(string key) =>
+        int.TryParse(key.Split('-')[^1], CultureInfo.InvariantCulture, out var size) ? size : 0;
+
+    /// <summary>
+    /// Identifies the class of a letter's implicit subscriber; empty for an explicit one. Orleans begins the id of an
+    /// implicit subscription with a hash of the class.
+    /// </summary>
+    private static string ClassOf(string key) =>
+        key.Split('-') is [.., var id, _] && Guid.TryParse(id, out var parsed) && Consumer.IsImplicit(parsed)
+            ? id[..8]
+            : "";
+
+    /// <summary>
+    /// Selects the letters to delete: the oldest of the classes that use most of the limits. Every event of a removed
+    /// class becomes a letter, and those must not displace the few letters of other subscribers.
+    /// </summary>
+    private List<string> ExcessOf(List<string> oldestFirst)
+    {
+        var ranked = new List<(string Key, double Share)>();
+        foreach (var letters in oldestFirst.GroupBy(ClassOf))
+        {
+            var share = 0.0;
+            foreach (var key in letters.Reverse())
+            {
+                share += Math.Max(1.0 / maxCount, (double)SizeOf(key) / maxBytes);
+                ranked.Add((key, share));
+            }
+        }
+        var (kept, bytes, excess) = (0, 0L, new List<string>());
+        foreach (var (key, _) in ranked.OrderBy(letter => letter.Share))
+        {
+            bytes += SizeOf(key);
+            if (kept < maxCount && bytes <= maxBytes) kept++;
+            else excess.Add(key);
+        }
+        return excess;
     }
 
     /// <summary>

@@ -14,31 +14,37 @@ namespace OrleansKv.Streaming;
 /// subscribers only in the manifests of running silos, so it would drop the events of a class whose silo restarts.
 /// </summary>
 /// <remarks>
-/// Each class has a key with its bindings, for silos that start during its absence. The key expires once the class has
-/// been absent for a day. From then on, or if an operator deletes the key, the class counts as removed.
+/// Each class has a key with its bindings, for silos that start during its absence. A silo deletes the key once it
+/// has seen the class absent for a day. From then on, or if an operator deletes the key, the class counts as removed.
+/// The key has no expiry and is restored from backups, because the waiting events also outlast a stopped application.
 /// </remarks>
 #pragma warning disable CA1001 // the semaphore has no wait handle
 internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider services, ILogger log)
 #pragma warning restore CA1001
     : IClusterManifestProvider
 {
-    private const string Prefix = ProviderKeys.StreamSilos + "subscribers/";
-
-    private static readonly WriteOptions WhileAbsent = new() { TimeToLive = TimeSpan.FromDays(1) };
+    private const string Prefix = "subscribers/";
 
     /// <summary>How often the keys are read while a class is absent.</summary>
     private static readonly TimeSpan ShortPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>How often they are read otherwise. A silo with another view may have given one an expiry.</summary>
+    /// <summary>How often they are read otherwise. A silo with another view may have deleted one.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromMinutes(1);
 
     private readonly IClusterManifestProvider _cluster = services.GetRequiredService<IClusterManifestProvider>();
     private readonly SemaphoreSlim _refreshing = new(1);
 
+    /// <summary>The timestamp at which each absent class was first missed. Guarded by the semaphore.</summary>
+    private readonly Dictionary<GrainType, long> _absentSince = [];
+
+    private volatile ClusterManifest? _current;
     private volatile Snapshot _last = new(null, 0, ImmutableDictionary<GrainType, GrainProperties>.Empty, [], []);
 
     /// <summary>The classes that are known to have had a key. Guarded by the semaphore.</summary>
     private HashSet<GrainType> _stored = [];
+
+    /// <summary>How long this silo must see a class absent before it deletes the key.</summary>
+    public TimeSpan LongestAbsence { get; init; } = TimeSpan.FromDays(1);
 
     public ClusterManifest Current
     {
@@ -46,9 +52,9 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         {
             // Orleans takes a class from the first manifest that has it, and caches by the version.
             var (live, last) = (_cluster.Current, _last);
-            return new(
-                new(live.Version.Major, live.Version.Minor + last.At), live.Silos,
-                live.AllGrainManifests.Add(last.Manifest));
+            var version = new MajorMinorVersion(live.Version.Major, live.Version.Minor + last.At);
+            if (_current is { } cached && cached.Version == version) return cached;
+            return _current = new(version, live.Silos, live.AllGrainManifests.Add(last.Manifest));
         }
     }
 
@@ -70,7 +76,7 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         return false;
     }
 
-    /// <summary>Whether the key of an absent class has expired or was deleted.</summary>
+    /// <summary>Whether the key of an absent class was deleted.</summary>
     public bool IsRemoved(GrainType type) => _last.Removed.Contains(type);
 
     /// <summary>Loads and stores the classes, if the silos have changed or some time has passed.</summary>
@@ -113,12 +119,14 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         // A class whose key could not be written is still remembered here.
         var known = _last.Classes.RemoveRange(removed).SetItems(loaded).SetItems(present);
         HashSet<GrainType> stored = [.. loaded.Keys];
+        GrainType[] absent = [.. known.Keys.Except(present.Keys)];
+        NoteAbsences(absent, live.Version);
         try
         {
             foreach (var (type, grain) in known)
             {
                 var entry = entries.GetValueOrDefault(KeyOf(type));
-                await SaveAsync(type, grain, present.ContainsKey(type), entry, cancellation).ConfigureAwait(false);
+                await SaveAsync(type, grain, entry, cancellation).ConfigureAwait(false);
                 stored.Add(type);
             }
         }
@@ -129,17 +137,26 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         _stored = stored;
         foreach (var type in removed) log.SubscriberRemoved(type);
         return new(
-            live.Version, RealTime.Clock.GetTimestamp(), known, [.. known.Keys.Except(present.Keys)],
+            live.Version, RealTime.Clock.GetTimestamp(), known, absent,
             [.. _last.Removed.Union(removed).Except(known.Keys)]);
     }
 
-    /// <summary>Writes the key of a class, unless it is up to date. Only that of an absent class expires.</summary>
-    private Task SaveAsync(
-        GrainType type, GrainProperties grain, bool isPresent, KeyEntry? entry, CancellationToken cancellation)
+    private void NoteAbsences(GrainType[] absent, MajorMinorVersion version)
     {
+        // A class may have come and gone while this silo was not reading any queue.
+        if (version != _last.Version && RealTime.Clock.GetElapsedTime(_last.At) > LongPause) _absentSince.Clear();
+        foreach (var type in _absentSince.Keys.Except(absent).ToArray()) _absentSince.Remove(type);
+        foreach (var type in absent) _absentSince.TryAdd(type, RealTime.Clock.GetTimestamp());
+    }
+
+    /// <summary>Brings the key of a class up to date, or deletes it if the class has been absent too long.</summary>
+    private Task SaveAsync(GrainType type, GrainProperties grain, KeyEntry? entry, CancellationToken cancellation)
+    {
+        if (_absentSince.TryGetValue(type, out var since) && RealTime.Clock.GetElapsedTime(since) >= LongestAbsence)
+            return store.DeleteAsync(KeyOf(type), null, cancellation);
         var value = Value.FromJson(new Row($"{type}", new(BindingsOf(grain).ToDictionary(), StringComparer.Ordinal)));
-        if (value.Equals(entry?.Value) && isPresent == (entry.ExpiresAt is null)) return Task.CompletedTask;
-        return store.SetAsync(KeyOf(type), value, isPresent ? null : WhileAbsent, cancellation);
+        if (value.Equals(entry?.Value)) return Task.CompletedTask;
+        return store.SetAsync(KeyOf(type), value, null, cancellation);
     }
 
     /// <returns>

@@ -15,6 +15,9 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
     /// </summary>
     public const int ConcurrentRanges = 3;
 
+    /// <summary>The most reminders of a grain that are settled concurrently, and so can share a disk sync.</summary>
+    private const int ConcurrentSettles = 16;
+
     private readonly SemaphoreSlim _slots = new(ConcurrentRanges);
 
     public Task StartAsync(CancellationToken cancellationToken = default) =>
@@ -34,9 +37,18 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
 
     public Task TestOnlyClearTable() => TestOnlyClearTable(CancellationToken.None);
 
-    public async Task<ReminderTableData> ReadRows(GrainId grainId, CancellationToken cancellationToken) => new(
-        await store.ListAsync(ProviderKeys.RemindersOf(grainId), cancellationToken).Select(Show)
-            .ToListAsync(cancellationToken));
+    /// <summary>Reads a grain's reminders and settles each, so that no failed removal takes effect later.</summary>
+    public async Task<ReminderTableData> ReadRows(GrainId grainId, CancellationToken cancellationToken)
+    {
+        var prefix = ProviderKeys.RemindersOf(grainId);
+        var reminders = new List<ReminderEntry>();
+        await foreach (var listed in store.ListAsync(prefix, cancellationToken).Chunk(ConcurrentSettles))
+        {
+            var settled = await Task.WhenAll(listed.Select(row => store.GetSettledAsync(row.Key, cancellationToken)));
+            reminders.AddRange(settled.OfType<ReadResult.Found>().Select(found => Show(found.Value, found.Revision)));
+        }
+        return new(reminders);
+    }
 
     /// <summary>
     /// Reads the reminders whose grain hash is in (begin, end]. The range wraps around unless begin is below end.

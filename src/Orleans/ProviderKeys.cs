@@ -11,9 +11,6 @@ namespace OrleansKv.Providers;
 /// </summary>
 internal static class ProviderKeys
 {
-    /// <summary>The key prefix of what stream providers know about the silos of all clusters.</summary>
-    public const string StreamSilos = Applications.Transient + "~streams/";
-
     /// <summary>A key that is read to check that the store answers. It is never written.</summary>
     public const string Probe = "probe";
 

@@ -94,11 +94,16 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     /// <returns>Null if there is no such key.</returns>
     public async Task<ReadResult.Found?> GetSettledAsync(string key, CancellationToken cancellation)
     {
-        // No key reaches this revision, and a failed condition has the current entry chosen (rule R10). Nodes of every
-        // release do that.
-        await DeleteAsync(key, long.MaxValue, cancellation).ConfigureAwait(false);
+        await SettleAsync(key, cancellation).ConfigureAwait(false);
         return await GetAsync(key, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Decides a write that only an absent node has stored, by a delete at a revision that no key reaches. A failed
+    /// condition has the current entry chosen (rule R10), by nodes of every release.
+    /// </summary>
+    public Task SettleAsync(string key, CancellationToken cancellation) =>
+        DeleteAsync(key, long.MaxValue, cancellation);
 
     /// <summary>Sets a key, or deletes it if the value is null. The client retries it under one id.</summary>
     /// <returns>Committed, ConditionFailed or Unknown.</returns>

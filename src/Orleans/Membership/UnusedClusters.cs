@@ -38,7 +38,7 @@ internal sealed class UnusedClusters(
         while (await store.FirstKeyAsync(range, cancellation) is { } key)
         {
             var cluster = key[..(key.IndexOf('/', range.Prefix.Length) + 1)];
-            if (cluster is not ("" or SiloNotice.Prefix or ProviderKeys.StreamSilos)) clusters.Add(cluster);
+            if (cluster is not ("" or SiloNotice.Prefix)) clusters.Add(cluster);
             // '0' follows '/', so this skips the other keys of the cluster.
             range = range with { From = cluster.Length > 0 ? $"{cluster[..^1]}0" : $"{key}!" };
         }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Orleans.Transactions;
@@ -24,6 +26,8 @@ internal sealed class KeyValueGrainStorage(
 
     /// <summary>The pause after a load's first conflict. It doubles with each further one.</summary>
     private static readonly TimeSpan LoadPause = TimeSpan.FromMilliseconds(10);
+
+    private readonly ConditionalWeakTable<IGrainContext, JournalWrites> _journals = [];
 
     public StoredStates States { get; } = new(store, timeToLive);
 
@@ -58,7 +62,7 @@ internal sealed class KeyValueGrainStorage(
     public Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var settles = NeedsSettling(typeof(T)) && Caller?.GrainContext?.GrainId == grainId;
+        var settles = (NeedsNewRevision(typeof(T)) || IsPubSub(typeof(T))) && Caller?.GrainContext?.GrainId == grainId;
         return ReadAsync(stateName, grainId, grainState, settles, cancellationToken);
     }
 
@@ -68,13 +72,17 @@ internal sealed class KeyValueGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, bool settles, CancellationToken cancellationToken)
     {
         var row = new Row(stateName, grainId, null, KeySpace);
+        var journal = settles ? JournalOf<T>(grainId) : null;
         try
         {
             if (Claims is not null) await Claims.ClaimAsync(store, row.Key, stateName, grainId, cancellationToken);
+            if (settles && IsPubSub(typeof(T))) await store.SettleAsync(row.Key, cancellationToken);
             var stored = await FindAsync<T>(row, cancellationToken);
             var etag = stored?.ETag;
-            if (settles) (stored, etag) = await SettleAsync<T>(row, stored, cancellationToken);
+            if (settles && NeedsNewRevision(typeof(T)))
+                (stored, etag) = await SettleAsync<T>(row, stored, cancellationToken);
             grainState.State = stored is { Exists: true, Bytes: var bytes } ? Deserialize<T>(bytes) : Create<T>();
+            journal?.CorrectBit(grainState.State!);
             grainState.ETag = etag;
             grainState.RecordExists = stored is { Exists: true };
         }
@@ -100,14 +108,25 @@ internal sealed class KeyValueGrainStorage(
 
     /// <summary>
     /// Whether Orleans takes a load of this type as proof that a write which it does not show has failed. A transaction
-    /// manager then reports an abort, and a journal reuses the bit by which it recognizes its next write. The journals'
-    /// types go by name, so that applications need not reference their package.
+    /// manager then reports an abort, and a journal reuses the bit by which it recognizes its next write.
     /// </summary>
-    private static bool NeedsSettling(Type state) =>
-        state.IsGenericType && state.GetGenericTypeDefinition().FullName
-            is "Orleans.Transactions.TransactionalStateRecord`1"
-            or "Orleans.EventSourcing.LogStorage.LogStateWithMetaData`1"
-            or "Orleans.EventSourcing.StateStorage.GrainStateWithMetaData`1";
+    private static bool NeedsNewRevision(Type state) => JournalWrites.IsJournal(state)
+        || (state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>));
+
+    /// <summary>
+    /// Whether a type holds the subscriptions of a stream. Their grain skips a change that its state already shows, so
+    /// no conflict would reveal a failed write that lands later.
+    /// </summary>
+    private static bool IsPubSub(Type state) => state.FullName == "Orleans.Streams.PubSubGrainState";
+
+    /// <returns>Null unless the state is a journal, and its own grain is calling.</returns>
+    private JournalWrites? JournalOf<T>(GrainId grain)
+    {
+        if (!JournalWrites.IsJournal(typeof(T)) || Caller?.GrainContext is not { } caller || caller.GrainId != grain)
+            return null;
+        return _journals.GetValue(
+            caller, context => new(context.ActivationServices.GetRequiredService<ILocalSiloDetails>().ClusterId));
+    }
 
     /// <summary>
     /// Gives a state that was just read a new revision. A read alone leaves a write open that only an absent node has
@@ -168,12 +187,15 @@ internal sealed class KeyValueGrainStorage(
 
     private async Task ChangeAsync<T>(Row row, IGrainState<T> state, bool isClear, CancellationToken cancellation)
     {
+        var journal = JournalOf<T>(row.Grain);
+        if (!isClear) journal?.Mark(state.State!);
         Exception? failure = null;
         var isLast = store.Stop.BeginWrite();
         try
         {
             if (Claims is not null) await Claims.ClaimAsync(store, row.Key, row.Name, row.Grain, cancellation);
             await (isClear ? ClearAsync(row, state, cancellation) : WriteAsync(row, state, cancellation));
+            if (isClear) journal?.Forget();
         }
         catch (Exception e)
         {

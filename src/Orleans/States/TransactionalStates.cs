@@ -27,7 +27,13 @@ internal sealed class TransactionalStates(KeyValueGrainStorage storage) : ITrans
         /// <summary>The record as last loaded or stored. A failed write leaves it unchanged.</summary>
         private GrainState<TransactionalStateRecord<TState>> _stored = new(new());
 
-        public async Task<TransactionalStorageLoadResponse<TState>> Load()
+        private Task<TransactionalStorageLoadResponse<TState>>? _loading;
+
+        /// <summary>Loads the state, or joins the load in flight: a second one would invalidate its ETag.</summary>
+        public Task<TransactionalStorageLoadResponse<TState>> Load() =>
+            _loading is { IsCompleted: false } ? _loading : _loading = LoadAsync();
+
+        private async Task<TransactionalStorageLoadResponse<TState>> LoadAsync()
         {
             var read = new GrainState<TransactionalStateRecord<TState>>();
             await storage.ReadStateAsync(name, grain, read);

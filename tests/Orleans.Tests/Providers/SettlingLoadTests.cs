@@ -1,10 +1,13 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.EventSourcing;
 using Orleans.EventSourcing.LogStorage;
+using Orleans.EventSourcing.StateStorage;
 using Orleans.Providers;
 using Orleans.Storage;
 using OrleansKv.Client;
+using OrleansKv.Providers.States;
 
 namespace OrleansKv.Providers.Tests;
 
@@ -37,6 +40,76 @@ public sealed class SettlingLoadTests(StoreCluster cluster) : ProviderTest(clust
             await diary.AddAsync("2");
             Assert.Equal(["1", "2"], await diary.LoadAsync());
         }
+    }
+
+    [Fact]
+    public async Task A_journal_does_not_take_the_write_of_another_activation_for_its_own()
+    {
+        await StartAsync();
+        await RunAsync<LogStateWithMetaData<string>>(LogName, other =>
+        {
+            other.FlipBit("blue");
+            other.Log.Add("other");
+        });
+        await RunAsync<GrainStateWithMetaData<List<string>>>(typeof(StateDiary).FullName!, other =>
+        {
+            other.FlipBit("blue");
+            other.State.Add("other");
+            other.GlobalVersion++;
+        });
+
+        async Task RunAsync<T>(string name, Action<T> append)
+        {
+            var (diary, storage, state) = (Grains.GetGrain<IDiary>("one", name), Storage(), new GrainState<T>());
+            await diary.LoadAsync();
+            foreach (var entry in new[] { "1", "2" })
+            {
+                await storage.ReadStateAsync(name, diary.GetGrainId(), state);
+                append(state.State!);
+                await storage.WriteStateAsync(name, diary.GetGrainId(), state);
+                await diary.AddAsync(entry);
+            }
+            Assert.Equal(["other", "1", "other", "2"], await diary.LoadAsync());
+        }
+    }
+
+    [Theory, InlineData(0), InlineData(1), InlineData(4)]
+    public void A_journal_recognizes_its_write_after_those_of_other_activations(int others)
+    {
+        var (journal, own) = (new LogStateWithMetaData<string>(), new JournalWrites("blue"));
+        for (var i = 0; i < 10; i++) Write(new("blue"));
+        var bit = Write(own);
+        for (var i = 0; i < others; i++) Write(new("blue"));
+        own.CorrectBit(journal);
+        Assert.Equal(bit, journal.GetBit("blue"));
+        Assert.Equal(5, journal.WriteVector.Count(c => c == '~'));
+
+        bool Write(JournalWrites activation)
+        {
+            var flipped = journal.FlipBit("blue");
+            activation.Mark(journal);
+            return flipped;
+        }
+    }
+
+    [Fact, Tier(2)]
+    public async Task The_subscriptions_of_a_stream_and_the_reminders_of_a_grain_are_settled_when_read()
+    {
+        await StartAsync(silo: silo => silo.AddOrleansKvStreams("events"));
+        var reminders = new KeyValueReminderTable(Store());
+        await reminders.UpsertRow(new() { GrainId = Grain(), ReminderName = "interest" });
+        var settled = new ConcurrentBag<string>();
+        Cluster.Fault = async (context, next) =>
+        {
+            if (context.Request.Method == "DELETE") settled.Add(context.Request.Path + context.Request.QueryString);
+            await next();
+        };
+        Assert.Single((await reminders.ReadRows(Grain())).Reminders);
+        Assert.Contains(settled, path => path.Contains("interest"));
+
+        await _silo.GetRequiredService<IClusterClient>().GetStreamProvider("events")
+            .GetStream<string>(StreamId.Create("any", 1)).GetAllSubscriptionHandles();
+        Assert.Contains(settled, path => path.Contains("PubSubRendezvousGrain"));
     }
 
     [Theory, Tier(2)]

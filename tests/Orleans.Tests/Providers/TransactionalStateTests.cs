@@ -32,6 +32,21 @@ public sealed class TransactionalStateTests(StoreCluster cluster) : ProviderTest
     }
 
     [Fact]
+    public async Task Concurrent_loads_share_one_result()
+    {
+        var (storage, bothStarted) = (Open(), new TaskCompletionSource());
+        Cluster.Fault = async (_, next) =>
+        {
+            await bothStarted.Task;
+            await next();
+        };
+        var (first, second) = (storage.Load(), storage.Load());
+        bothStarted.SetResult();
+        Assert.Same(await first, await second);
+        Assert.NotSame(await first, await storage.Load());
+    }
+
+    [Fact]
     public async Task A_wrong_or_stale_etag_is_refused_and_changes_nothing()
     {
         var (storage, duplicate) = (Open(), Open());

@@ -10,7 +10,7 @@ namespace OrleansKv.Providers.Tests.Streams;
 [Tier(2)]
 public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(cluster)
 {
-    private const string ClassKey = "cluster/~streams/subscribers/listener";
+    private const string ClassKey = "subscribers/listener";
 
     [Theory]
     [InlineData(StreamPubSubType.ExplicitGrainBasedAndImplicit), InlineData(StreamPubSubType.ImplicitOnly)]
@@ -30,7 +30,7 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
             (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/"))
             .SelectMany(stored => QueueCheckpoint.Parse(stored.Value!).Lagging ?? [])
             .Count(lag => lag.Failure?.Error?.Contains("No running silo") is true) == waiting.Length + unused.Length);
-        Assert.NotNull((await Store().GetAsync(ClassKey, default))!.ExpiresAt);
+        Assert.Null((await Store().GetAsync(ClassKey, default))!.ExpiresAt);
 
         // Some queues move to the silo that returns, and the others stay.
         foreach (var inbox in waiting) inbox.Handle = _ => Task.CompletedTask;
@@ -66,12 +66,27 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         var letter = Assert.Single(await letters.ListAsync().ToListAsync());
         Assert.Equal(["2"], letter.GetEvents<string>());
         Assert.Contains(ClassKey, letter.Error);
+        Assert.Contains($"-{letter.Subscriber.Type.GetUniformHashCode():x8}", letter.Id); // the limits rely on it
 
         await Store().DeleteAsync(ClassKey, null, default);
         await UntilLoggedAsync("class listener is taken as removed");
         await SendAsync([inbox, new()], "3");
         await UntilAllAreReadAsync(lagging: 0);
         Assert.Single(await letters.ListAsync().ToListAsync());
+    }
+
+    [Fact]
+    public async Task Its_key_is_deleted_only_by_a_silo_that_has_seen_it_absent_long_enough()
+    {
+        await RestartAsync();
+        await new SubscriberClasses(Store(), Running.Services, Log) { LongestAbsence = default }.RefreshAsync(default);
+        await RestartAsync(WithoutListener);
+        var classes = new SubscriberClasses(Store(), Running.Services, Log);
+        await classes.RefreshAsync(default);
+        Assert.True(await Store().GetAsync(ClassKey, default) is { ExpiresAt: null });
+
+        await new SubscriberClasses(Store(), Running.Services, Log) { LongestAbsence = default }.RefreshAsync(default);
+        Assert.Null(await Store().GetAsync(ClassKey, default));
     }
 
     private static void WithoutListener(ISiloBuilder silo) =>

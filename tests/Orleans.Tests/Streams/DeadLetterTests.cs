@@ -109,6 +109,22 @@ public sealed class DeadLetterTests(StoreCluster cluster) : StreamTest(cluster)
         Assert.StartsWith("Error: Deleted the 2 oldest dead letters", Log.Lines.Last());
     }
 
+    [Theory, InlineData(3, 1_000_000), InlineData(100, 3800)]
+    public async Task The_letters_of_one_class_do_not_displace_those_of_other_subscribers(int count, int bytes)
+    {
+        var letters = new QueueLetters(new(Inbox.Provider, Store(), new()), 0, Serializer, Log, count, bytes);
+        var events = new StoredEvents(StreamId.Create("any", 1), 1, new byte[1000], null);
+        Guid[] subscriptions = [Guid.Empty, Implicit(1, 1), Implicit(2, 1), Implicit(2, 2), Implicit(2, 3)];
+        foreach (var (n, id) in subscriptions.Index())
+            await letters.AddAsync(
+                new(Serializer) { Stored = events, Sequence = n }, new(null!, null!, Grain(), id), "", default);
+        await letters.TrimAsync(default);
+        var kept = (await KeysAsync()).Select(entry => Guid.Parse(entry.Key.Split('-')[^2]));
+        Assert.Equal([Guid.Empty, Implicit(1, 1), Implicit(2, 3)], kept);
+
+        static Guid Implicit(int type, short stream) => new(type, stream, 0, [0, 0, 0, 0, 0, 0, 0, 0x80]);
+    }
+
     [Fact]
     public void A_renamed_class_is_reported_by_its_name_and_an_alias_makes_it_readable()
     {
