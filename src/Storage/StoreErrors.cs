@@ -103,8 +103,8 @@ internal static class StoreErrors
         $"{what} in {folder} was deleted or cut short while the node ran. Put it back and start the node again; "
         + "otherwise move the folder away, start with an empty one and replace its voter.");
 
-    public static StoreException MarkRewritten(string folder) => new(
-        $"{SyncMark.FileName} in {folder} was deleted or replaced while the node ran. It was written again, and "
+    public static StoreException MarkRewritten(string folder, string file) => new(
+        $"{file} in {folder} was deleted or replaced while the node ran. It was written again, and "
         + "nothing is lost: start the node again.");
 
     /// <summary>Translates an error of RocksDB into a message for the operator.</summary>

@@ -374,7 +374,7 @@ public sealed class RocksStore : IAcceptorStore
             // Without a mark, the next start would take the vote from a disk that has lost nothing.
             var last = _committed;
             using (var mark = SyncMark.Open(_folder.Path, Identity.DiskId)) mark.Begin(last.Commits, last.LastChange);
-            throw StoreErrors.MarkRewritten(_folder.Path);
+            throw StoreErrors.MarkRewritten(_folder.Path, SyncMark.FileName);
         }
         catch (StoreException e)
         {
