@@ -15,6 +15,18 @@ internal static class DiskMutants
         .. Damaged.Select(mutant => mutant with { Theme = "damaged" }),
     ];
 
+    /// <summary>What random runs rarely reach.</summary>
+    public static IEnumerable<Mutant> ByScenarios =>
+    [
+        new("a repair trusts one replica", 1, new Edit(
+            typeof(KeyComparison), "FindDisputed", "same.Length >= Quorum.MajorityOf(held.Length)",
+            "same.Length >= 1"))
+        {
+            Check = typeof(Shells.RareScenarios).FullName!,
+            Theme = "TheComparingNodeIsDamaged",
+        },
+    ];
+
     /// <summary>Wrong readings of the rules by which a disk that went backward loses its vote.</summary>
     private static IEnumerable<Mutant> Backward =>
     [
@@ -60,9 +72,6 @@ internal static class DiskMutants
             typeof(DisputedLink), "Send",
             "if (request is PeerRequest.Protocol { Request: Request.Prepare }) reply(NotAsked);",
             "if (request is null) reply(NotAsked);")),
-        new("a repair trusts one replica", 100, new Edit(
-            typeof(KeyComparison), "FindDisputed", "same.Length >= Quorum.MajorityOf(held.Length)",
-            "same.Length >= 1")),
         new("a replica that is late counts as damaged", 300, new Edit(
             typeof(KeyComparison), "LacksWhatItExamined",
             "&& copy.Examined.GetValueOrDefault(newest.Node) >= newest.Copy.Change",

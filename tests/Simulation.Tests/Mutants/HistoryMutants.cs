@@ -96,6 +96,7 @@ internal static class HistoryMutants
         AtRandom("among random changes, a full node watches only its replica", FollowsNoPeer) with
         {
             Check = typeof(ShellRun).FullName!,
+            Seeds = 200,
             Theme = "full-watches",
         },
         Full("a full node watches only its replica", "AWatchDeliversWhatItsReplicaRefuses", FollowsNoPeer),

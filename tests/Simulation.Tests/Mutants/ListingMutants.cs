@@ -16,11 +16,6 @@ internal static class ListingMutants
         {
             Theme = "lists",
         },
-        new("a listing shows a clear that no majority knows", 3000, new Edit(
-            typeof(QuorumScan), "AskAsync", "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||"))
-        {
-            Theme = "cleared-lists",
-        },
         new("a new value stays in a run of deleted keys", 100, new Edit(
             typeof(DeletedRuns), "Storing", "if (_runs.Count > 0) Split(key.Text);", ""))
         {

@@ -19,7 +19,7 @@ internal static class ReplicationMutants
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
         .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All, .. UpgradeMutants.All,
-        .. TransactionMutants.ByScenarios,
+        .. TransactionMutants.ByScenarios, .. DiskMutants.ByScenarios,
         .. VoterChangeMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,

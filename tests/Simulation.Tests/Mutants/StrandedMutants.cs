@@ -4,6 +4,7 @@ using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Histories;
+using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
@@ -37,6 +38,8 @@ internal static class StrandedMutants
             typeof(Clearing), "RunAsync", "if (await ChooseAsync(next, deadline) is { } failure) return failure;", "")),
         Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
             typeof(ControlKeySettler), "LookAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
+        Wrong("a listing shows a clear that no majority knows", "AClearThatAListingShowedIsFinal",
+            new Edit(typeof(QuorumScan), "AskAsync", "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||")),
         Wrong("a bare promise is not settled", "AClearThatOneNodeAcceptedNeverHappens",
             new Edit(typeof(ControlKeySettler), "SettleAsync", "row is null ||", "row?.Entry is null ||")),
         Wrong("an unproven entry is not settled", "AClearThatAMinorityAcceptedIsDecided", new Edit(

@@ -10,7 +10,7 @@ internal static class RareScenarios
     private static readonly Dictionary<string, Action<TransactionScript>> All = new Action<TransactionScript>[]
     {
         ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, AFetchIsInterrupted, ARepairIsInterrupted,
-        AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport,
+        AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport, TheComparingNodeIsDamaged,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -42,6 +42,19 @@ internal static class RareScenarios
         Expect("21", s.Get(s.X), "the sum");
 
         void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
+    }
+
+    /// <summary>Its own copy is the first that it compares, and no other node compares after it (rule R54).</summary>
+    private static void TheComparingNodeIsDamaged(TransactionScript s)
+    {
+        s.Put(s.X, 1);
+        s.Pass(2000);
+        var row = s.A.Disk.Content.Read(s.X)!;
+        s.A.Disk.Content.Damage(s.X, row with { Entry = row.Entry! with { Value = Attempt.ValueOf(666) } });
+        s.A.Process!.Run(() => s.A.Host!.Verify(1L << 30));
+        s.Pass(5000);
+        foreach (var node in s.World.Nodes)
+            Expect(row.Entry.Value, node.Disk.Content.Read(s.X)?.Entry?.Value, $"the value at {node.Id}");
     }
 
     private static void CatchUpIsInterrupted(TransactionScript s) => MissWhileLost<PeerRequest.Changes>(s, s.X);

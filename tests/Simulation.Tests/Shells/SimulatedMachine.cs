@@ -188,6 +188,8 @@ internal sealed class NotedLogs(ShellWorld world) : ILoggerFactory, ILogger
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter)
     {
+        // A real process would be gone: this one is only unwinding the read during which it was killed.
+        if (SynchronizationContext.Current is Process { IsOver: true }) return;
         world.Note(null, $"{formatter(state, exception)}");
         if (logLevel >= LogLevel.Error)
             world.Fail(new Violation(null, $"a host logged {formatter(state, exception)} {exception}"));

@@ -14,6 +14,7 @@ internal sealed class Witness(ShellWorld world)
     private readonly Dictionary<(Key, long Revision), HashSet<Entry>> _seen = [];
     private readonly HashSet<(Key, OperationId)> _expired = [];
     private readonly Dictionary<OperationId, long> _livesUntil = [];
+    private readonly HashSet<OperationId> _keepingExpiry = [];
     private readonly Dictionary<OperationId, int> _requests = [];
     private readonly Aging.ErasureWitness _erasures = new(world, world.Plan.Timing.Grace);
     private readonly List<Action> _atTheEnd = [];
@@ -39,6 +40,7 @@ internal sealed class Witness(ShellWorld world)
     {
         _requests[change.Id] = _requests.GetValueOrDefault(change.Id) + 1;
         if (change.Ttl != 0) _livesUntil.TryAdd(change.Id, world.EarliestClock + change.Ttl);
+        if (change.Kind is ChangeKind.Increment or ChangeKind.Append) _keepingExpiry.Add(change.Id);
     }
 
     /// <summary>A client was answered that its change did nothing. Unless it asks again, that must stay true.</summary>
@@ -201,7 +203,7 @@ internal sealed class Witness(ShellWorld world)
         CheckExpiry(key, entry);
         foreach (var applied in entry.Applied)
             if (applied.Id.High >> 63 == 0 && _expired.Add((key, applied.Id)))
-                Expired(key, applied);
+                Expired(key, entry, applied);
     }
 
     private static bool IsOfRetryLog(Key key) =>
@@ -224,14 +226,32 @@ internal sealed class Witness(ShellWorld world)
     /// <summary>
     /// Only nodes make such ids, when they expire a value: it must have been overdue by the clocks that are right.
     /// </summary>
-    private void Expired(Key key, AppliedChange applied)
+    private void Expired(Key key, Entry entry, AppliedChange applied)
     {
         var at = applied.Revision - 1;
-        var was = _seen.TryGetValue((key, at), out var entries) ? entries : [];
-        if (!was.Any(entry => entry.IsOverdue(world.LatestClock)))
+        if (!WasOverdue(key, entry, at))
             throw new Violation(key, $"{applied.Id} expired at {applied.Revision} what was not overdue");
         world.History.Begin(key, Change.Delete(applied.Id, at));
     }
+
+    /// <summary>
+    /// Whether the value at an earlier revision of the entry is overdue. A value that is written and expired in one
+    /// accept reaches no disk. Its expiry then shows in an earlier accept of the same change, which was not chosen, or
+    /// in the value whose expiry the change kept.
+    /// </summary>
+    private bool WasOverdue(Key key, Entry entry, long revision)
+    {
+        if (_seen.TryGetValue((key, revision), out var stored) && stored.Any(IsOverdue)) return true;
+        foreach (var change in entry.Applied)
+        {
+            if (change.Revision != revision) continue;
+            return Accepted(key).Any(other => other.Find(change.Id)?.Revision == other.Revision && IsOverdue(other))
+                || (_keepingExpiry.Contains(change.Id) && WasOverdue(key, entry, revision - 1));
+        }
+        return false;
+    }
+
+    private bool IsOverdue(Entry entry) => entry.IsOverdue(world.LatestClock);
 
     /// <summary>The code that is watched must not swallow what is found.</summary>
     private void Guard(Action watch)

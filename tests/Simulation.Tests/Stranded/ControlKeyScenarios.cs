@@ -19,6 +19,7 @@ internal static class ControlKeyScenarios
         (3, APolicyThatWasSetAgainStays), (3, AStrandedPolicyNeverHolds), (3, AStrandedExchangeNeverBegins),
         (3, ACanceledExchangeStaysCanceled), (3, AVoterThatWasAddedAgainStays), (2, AStrandedAdditionBlocksNoNewDisk),
         (3, ASlowPolicyLosesToALaterOne), (3, APausedNodeDropsItsCommands), (1, ARestartFinishesAClearFirst),
+        (3, AClearThatAListingShowedIsFinal),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -80,8 +81,37 @@ internal static class ControlKeyScenarios
         stage.Crash("A");
         stage.ChangeTo('B', "ABD");
         stage.Crash("C");
+        stage.Pass(10); // the requests in flight arrive, and are lost
         stage.World.Loses = null;
-        ALaterPutSurvives(stage);
+        stage.Pass(Stranding.AWhile);
+        stage.Write('B', X, 2);
+        stage.Crash("D"); // so that every majority includes A's entry
+        stage.Return();
+        stage.Expect('B', X, 2);
+    }
+
+    /// <summary>The listing asks A, which alone has installed the clear, and B, which has missed the key.</summary>
+    private static void AClearThatAListingShowedIsFinal(Stage stage)
+    {
+        stage.World.HidesChanges = true;
+        stage.Crash("B");
+        stage.Write('A', X, 1);
+        stage.Crash("C");
+        stage.Start("B");
+        stage.Pass(1000);
+        stage.World.Loses = sent => sent is not
+            (PeerRequest.Ping or PeerRequest.Page or PeerRequest.Rows or PeerRequest.Protocol(Request.InstallEpoch));
+        stage.World.WithoutPongs = stage['A']; // they would tell B the clear epoch
+        stage.Deliver(new Request.InstallEpoch(2), "A");
+        stage.Deliver(new Request.Erase(X, 2, stage['A'].Disk.Content.Read(X)!.Accepted), "A");
+        Expect(1, stage['B'].Disk.Content.State.Epoch, "the clear epoch of B before the listing");
+        var listing = stage.Ask('A', host => host.Store.ListAsync(new("", null, 9), default).AsTask());
+        Expect(0, listing.Keys.Count, "the listed keys");
+        stage.Crash("A");
+        stage.Pass(10); // the requests in flight arrive, and are lost
+        stage.World.Loses = null;
+        stage.Start("C");
+        stage.Expect('C', X, null);
     }
 
     private static void OnlyOlderReleasesExpireATarget(Stage stage)

@@ -34,7 +34,7 @@ internal static class KeyScenarios
         Expect(stage['A'].Disk.Content.Read(X)!.Entry!.Revision, acknowledged?.Revision, "the later put's revision");
         stage.Pass(Stranding.AWhile);
 
-        // As behind a backlog, A's expirer comes to the key before its catch-up does.
+        // As behind a backlog, A expires the key before its catch-up comes to it.
         stage.World.Loses = request => request is Replication.Peers.PeerRequest.Changes;
         stage.Return();
         stage.Until("A has dealt with its value", () => stage['A'].Host!.Replica.ReadLocal(X)!.Value
