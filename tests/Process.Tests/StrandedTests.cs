@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Xunit.Abstractions;
 
@@ -59,22 +60,30 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stranded_clear_or_token_does_not_take_effect_when_its_node_returns()
+    public async Task A_stranded_clear_does_not_take_effect_when_its_node_returns()
+    {
+        Cluster = new(timing: Timing);
+        await StartAsync();
+        (await B.PutAsync("before", "1")).MustBe(201);
+        await StrandAsync(passedAccepts: 0, async () => (await A.ClearAsync()).MustBe(504));
+        var later = KeysOfA("later", 100);
+        foreach (var key in later) (await B.PutAsync(key, "1")).MustBe(201);
+        await ReturnAsync();
+        await ExpectAsync(["before", .. later], "1");
+    }
+
+    [Fact]
+    public async Task A_stranded_token_does_not_take_effect_when_its_node_returns()
     {
         Cluster = new(timing: Timing, tls: new { cluster = SecuredCluster.Name });
         var secured = new SecuredCluster { Nodes = Cluster };
         await secured.OkAsync("certs create");
         foreach (var node in Cluster.Nodes) node.Tls = SecuredCluster.With(secured.Own(node.Name));
         await StartAsync();
-        (await B.PutAsync("before", "1")).MustBe(201);
-        await StrandAsync(async () => (await A.ClearAsync()).MustBe(504));
-        var later = KeysOfA("later", 100);
-        foreach (var key in later) (await B.PutAsync(key, "1")).MustBe(201);
-        await ReturnAsync();
-        await ExpectAsync(["before", .. later], "1");
 
+        // The first accept only settles the table of tokens.
         var draft = JsonSerializer.Serialize(new { name = "stranded", hash = new string('a', 64), role = "admin" });
-        await StrandAsync(async () => (await A.PostAsync("/_/tokens", draft)).MustBe(504));
+        await StrandAsync(passedAccepts: 1, async () => (await A.PostAsync("/_/tokens", draft)).MustBe(504));
         (await B.DeleteAsync("/_/tokens?name=stranded")).MustBe(404);
         await ReturnAsync();
         Assert.DoesNotContain("stranded", (await A.ReadAsync("/_/tokens")).MustBe(200).Body, StringComparison.Ordinal);
@@ -103,20 +112,21 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
         await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
     }
 
-    /// <summary>Runs a command at A, and cuts A off just before its first accept reaches a peer.</summary>
-    private async Task StrandAsync(Func<Task> command)
+    /// <summary>Runs a command at A, and cuts A off just before one more accept than these reaches a peer.</summary>
+    private async Task StrandAsync(int passedAccepts, Func<Task> command)
     {
         var before = await AcceptsOfAAsync();
-        _relays.CutWhen(async () => await AcceptsOfAAsync() != before);
+        _relays.CutWhen(async () => await AcceptsOfAAsync() > before + passedAccepts);
         await command();
         await Cluster.NoticeLossAsync(Cluster.A);
     }
 
-    private async Task<string> AcceptsOfAAsync()
+    private async Task<long> AcceptsOfAAsync()
     {
         await Task.Delay(MetricsAge);
-        return (await A.GetAsync("/_/metrics")).MustBe(200).Body.Split('\n')
+        var count = (await A.GetAsync("/_/metrics")).MustBe(200).Body.Split('\n')
             .Single(line => line.Contains("orleanskv_round=\"accept\"", StringComparison.Ordinal)).Split(' ')[1];
+        return long.Parse(count, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Gives A other keys to catch up on first, so that it acts on its stranded rows meanwhile.</summary>
