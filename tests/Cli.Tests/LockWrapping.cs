@@ -123,6 +123,17 @@ public class LockWrapping
     }
 
     [LinuxFact]
+    public async Task A_command_that_exits_with_the_code_of_a_signal_keeps_what_it_left_behind()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = """
+            "$@" lock job -- sh -c '(until [ -s f ]; do sleep 0.05; done; cat f) & exit 143'
+            echo alive $? >f
+            """;
+        Assert.Equal("alive 143\n", await OutputAsync(cluster, Script));
+    }
+
+    [LinuxFact]
     public async Task A_job_that_outlives_its_shell_gets_one_signal_and_can_clean_up()
     {
         await using var cluster = await StoreCluster.StartAsync();

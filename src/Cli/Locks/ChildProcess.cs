@@ -9,8 +9,7 @@ namespace OrleansKv.Cli.Locks;
 /// A command that starts as if the caller of kv had started it. <see cref="Process"/> cannot do that on Unix: it
 /// passes arguments and variables as text, which changes bytes that are not UTF-8.
 /// </summary>
-/// <param name="Exit">Its exit code, or 128 + the signal that ended it.</param>
-internal sealed record ChildProcess(int Id, Task<int> Exit)
+internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
 {
     /// <summary>A buffer size that fits posix_spawnattr_t, sigset_t and struct sigaction in every C library.</summary>
     private const int OpaqueBytes = 1024;
@@ -51,11 +50,11 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
         var started = Process.Start(start)!;
         return new(started.Id, WaitAsync(started));
 
-        static async Task<int> WaitAsync(Process process)
+        static async Task<ChildExit> WaitAsync(Process process)
         {
             using var owned = process;
             await process.WaitForExitAsync();
-            return process.ExitCode;
+            return new(process.ExitCode);
         }
     }
 
@@ -96,7 +95,7 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
     /// Waits for a child and returns its exit code. Meanwhile it reaps other children: the lock's guard process, and
     /// the orphans that kv has adopted.
     /// </summary>
-    private static int WaitFor(int id)
+    private static ChildExit WaitFor(int id)
     {
         const int AnyChild = -1, Interrupted = 4, SignalBits = 0x7F;
         // One thread must accept the signals that the caller has blocked: the command may unblock them.
@@ -104,7 +103,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
         while (true)
         {
             var ended = WaitForChild(AnyChild, out var status, 0);
-            if (ended == id) return (status & SignalBits) is > 0 and var signal ? 128 + signal : (status >> 8) & 0xFF;
+            if (ended == id && (status & SignalBits) is > 0 and var signal) return new(128 + signal, signal);
+            if (ended == id) return new((status >> 8) & 0xFF);
             if (ended < 0 && Marshal.GetLastPInvokeError() is not Interrupted and var error)
                 throw new Win32Exception(error);
         }
@@ -165,3 +165,8 @@ internal sealed record ChildProcess(int Id, Task<int> Exit)
     [StructLayout(LayoutKind.Sequential)]
     private readonly record struct Limit(nuint Soft, nuint Hard);
 }
+
+/// <summary>How a command has ended.</summary>
+/// <param name="Code">Its exit code, or 128 + the signal that ended it.</param>
+/// <param name="KilledBy">That signal; null if it exited, even with the code of a child that was killed.</param>
+internal readonly record struct ChildExit(int Code, int? KilledBy = null);

@@ -51,7 +51,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         if (!isLost) await ending;
         isLost |= await guard.DismissAsync();
         await ending;
-        return isLost ? throw Lost(lease, " The command was ended.") : await exit;
+        return isLost ? throw Lost(lease, " The command was ended.") : (await exit).Code;
     }
 
     private ChildProcess Start(

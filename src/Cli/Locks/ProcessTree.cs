@@ -74,13 +74,13 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     /// Ends the command's remaining descendants, so that they do not run without the lock. This applies only if the
     /// command was asked to stop or was killed, or failed after another signal.
     /// </summary>
-    public async Task EndLeftoversAsync(int exitCode, TimeSpan windDown)
+    public async Task EndLeftoversAsync(ChildExit exit, TimeSpan windDown)
     {
         if (!_isStopping && earlier is not null && RunningPids().Length > 0) await Task.Delay(SignalLag, time);
         var wasKilled = earlier is not null
-            && exitCode - 128 is Signal.HangUp or Signal.Interrupt or Signal.Quit or Signal.Terminate or Signal.Kill;
+            && exit.KilledBy is Signal.HangUp or Signal.Interrupt or Signal.Quit or Signal.Terminate or Signal.Kill;
         // A second SIGTERM would interrupt the cleanup that the first has started.
-        if (wasKilled || _isStopping || (_isSignaled && exitCode != 0))
+        if (wasKilled || _isStopping || (_isSignaled && exit.Code != 0))
             await EndAsync(windDown, sendsTerminate: !_isTerminated);
     }
 
