@@ -11,7 +11,7 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>How often a file must be missed in a row: RocksDB may replace it during a look.</summary>
     private const int Looks = 3;
 
-    /// <summary>A file that RocksDB never replaces, by which the database is told from a copy of it.</summary>
+    /// <summary>A file that RocksDB never replaces, which distinguishes the database from a copy.</summary>
     private readonly SafeFileHandle _anchor =
         File.OpenHandle(PathOf(folder, "IDENTITY"), share: FileShare.ReadWrite | FileShare.Delete);
 
