@@ -6,7 +6,7 @@ using OrleansKv.Cli.Tests.Support;
 namespace OrleansKv.Cli.Tests;
 
 /// <summary>kv certs, and who accepts whose certificates.</summary>
-/// <remarks>docs/operations.md, Securing a cluster.</remarks>
+/// <remarks>docs/installing.md, Securing a cluster.</remarks>
 public sealed class CertificateCommands : IDisposable
 {
     private readonly TempFolder _home = new();

@@ -5,7 +5,7 @@ using OrleansKv.Faults.Network;
 namespace OrleansKv.Faults;
 
 /// <summary>Nodes that answer, but slowly or to no purpose. Outcomes are judged; the benchmark has the rates.</summary>
-/// <remarks>docs/operations.md, A slow node.</remarks>
+/// <remarks>docs/monitoring.md, A slow node.</remarks>
 public sealed class SlowNodeTests
 {
     private const int Keys = 40;

@@ -5,7 +5,7 @@ namespace OrleansKv.Processes;
 
 /// <summary>
 /// High limits against as much as a machine can send: a node stays below one and a half times its memory at rest
-/// plus the budgets of docs/operations.md, and all health checks are answered.
+/// plus the budgets of docs/sizing.md, and all health checks are answered.
 /// </summary>
 [Collection(WholeMachineCollection.Name)]
 public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper output)

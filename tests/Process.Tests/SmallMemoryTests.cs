@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <remarks>docs/operations.md, Memory budgets.</remarks>
+/// <remarks>docs/sizing.md, Memory budgets.</remarks>
 [Tier(2)]
 public sealed class SmallMemoryTests(ITestOutputHelper output) : ClusterTest(output)
 {

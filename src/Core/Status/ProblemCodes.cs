@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>
-/// The values of <see cref="ClusterStatus.ProblemCode"/>, which docs/operations.md explains. A released code keeps its
+/// The values of <see cref="ClusterStatus.ProblemCode"/>, which docs/monitoring.md explains. A released code keeps its
 /// meaning: a recovery disregards a node that reports <see cref="NoVote"/> or <see cref="Filling"/>.
 /// </summary>
 /// <remarks>They are strings, because a new member of an enumeration would break older readers.</remarks>

@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Faults.Machines;
 
-/// <remarks>docs/operations.md, Moving to another machine.</remarks>
+/// <remarks>docs/installing.md, Moving to another machine.</remarks>
 public sealed class MovingTests(ITestOutputHelper output)
 {
     [LongMachineFact]

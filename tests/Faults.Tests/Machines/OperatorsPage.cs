@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Faults.Machines;
 
 /// <summary>
-/// The commands in "Three machines" of docs/operations.md, which the tests execute as they are written there. The first
+/// The commands in "Three machines" of docs/installing.md, which the tests execute as they are written there. The first
 /// line of a block says where they run: "# On kv1, kv2 and kv3, as root". The sentence "On kv4, run the commands of
 /// step 4" repeats the block that installs a node.
 /// </summary>
 internal static partial class OperatorsPage
 {
-    private static readonly ManualPage Section = ManualPage.Read("docs/operations.md").Section("## Three machines");
+    private static readonly ManualPage Section = ManualPage.Read("docs/installing.md").Section("## Three machines");
 
     /// <param name="heading">Of a part of the section; all of its blocks are returned.</param>
     public static IReadOnlyList<Block> Of(string heading)

@@ -4,7 +4,7 @@ using OrleansKv.Faults.Network;
 namespace OrleansKv.Faults.Machines;
 
 /// <summary>
-/// kv1, kv2 and kv3, set up as docs/operations.md describes it, and the machine of their operator.
+/// kv1, kv2 and kv3, set up as docs/installing.md describes it, and the machine of their operator.
 /// </summary>
 public sealed class ThreeMachines : IAsyncLifetime
 {

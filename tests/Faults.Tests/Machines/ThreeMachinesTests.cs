@@ -7,7 +7,7 @@ namespace OrleansKv.Faults.Machines;
 /// and keeps it running.
 /// </summary>
 /// <remarks>
-/// docs/operations.md, Three machines. Each run of kv is a new process, which has two seconds for its first TLS
+/// docs/installing.md, Three machines. Each run of kv is a new process, which has two seconds for its first TLS
 /// handshake. Beside the load of another test, that is not always enough.
 /// </remarks>
 [Collection(WholeMachineCollection.Name)]

@@ -7,7 +7,7 @@ namespace OrleansKv.Faults.Network;
 /// Host A loses its replica's connections, stores writes that reach no other node, and is killed. It returns after
 /// Orleans has drawn its conclusions from their absence. The silos are ReturnSilo of bench/GrainState.
 /// </summary>
-/// <remarks>docs/orleans-apps.md, Transactions and journals.</remarks>
+/// <remarks>docs/grain-state.md, Transactions and journals.</remarks>
 public sealed class ReturningSiloTests
 {
     /// <summary>How long A runs while it is cut off. Its writes get no answer, so there is no event to await.</summary>

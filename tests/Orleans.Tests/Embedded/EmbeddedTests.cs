@@ -101,7 +101,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         }
     }
 
-    /// <summary>docs/orleans-apps.md, Restoring.</summary>
+    /// <summary>docs/embedded.md, Restoring.</summary>
     [Fact]
     public async Task A_backup_by_a_call_is_restored_before_a_startup_task_runs_and_only_once()
     {
@@ -150,7 +150,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         await silo.StopAsync().Soon();
     }
 
-    /// <summary>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</summary>
+    /// <summary>docs/orleans-migration.md, Migrating from Redis or ADO.NET.</summary>
     [Fact]
     public async Task Reminders_that_are_copied_into_a_running_silo_fire_after_its_restart()
     {

@@ -4,16 +4,17 @@ using Orleans.Configuration;
 
 namespace OrleansKv.Providers.Tests;
 
-/// <summary>The samples for the providers in docs/orleans-apps.md: each is in a test, word for word.</summary>
+/// <summary>The samples for the providers in the manual: each is in a test, word for word.</summary>
 public sealed class AppsPageTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     [Theory]
     [InlineData("builder.Services.AddOrleansKvHttp(")]
     [InlineData("builder.UseOrleansClient(client")]
-    [InlineData("silo.AddRedisGrainStorage(", "MigrationTests")]
-    public void The_sample_is_in_a_test(string start, string file = nameof(AppsPageTests))
+    [InlineData("silo.AddRedisGrainStorage(", "MigrationTests", "docs/orleans-migration.md")]
+    public void The_sample_is_in_a_test(
+        string start, string file = nameof(AppsPageTests), string page = "docs/orleans-apps.md")
     {
-        var sample = ManualPage.Read("docs/orleans-apps.md").Code("csharp")
+        var sample = ManualPage.Read(page).Code("csharp")
             .First(code => code.StartsWith(start, StringComparison.Ordinal));
         Assert.Empty(ManualPage.MissingFrom($"tests/Orleans.Tests/Providers/{file}.cs", [sample]));
     }

@@ -6,7 +6,7 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Providers.Tests;
 
-/// <remarks>docs/orleans-apps.md, Several storages.</remarks>
+/// <remarks>docs/grain-state.md, Several storages.</remarks>
 [Tier(2)]
 public sealed class KeySpaceTests(StoreCluster cluster) : ProviderTest(cluster)
 {

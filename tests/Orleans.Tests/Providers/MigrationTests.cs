@@ -11,7 +11,7 @@ using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests;
 
-/// <remarks>docs/orleans-apps.md, Migrating from Redis or ADO.NET.</remarks>
+/// <remarks>docs/orleans-migration.md, Migrating from Redis or ADO.NET.</remarks>
 [Tier(2)]
 public sealed class MigrationTests(StoreCluster cluster) : ProviderTest(cluster)
 {

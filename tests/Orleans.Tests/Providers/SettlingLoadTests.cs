@@ -15,7 +15,7 @@ namespace OrleansKv.Providers.Tests;
 /// A write that a grain's load of its journal or transactional state did not show must never take effect. The tests
 /// use real grains, so they also pin the types in which Orleans stores those.
 /// </summary>
-/// <remarks>docs/orleans-apps.md, Transactions and journals.</remarks>
+/// <remarks>docs/grain-state.md, Transactions and journals.</remarks>
 public sealed class SettlingLoadTests(StoreCluster cluster) : ProviderTest(cluster)
 {
     private static readonly string LogName = typeof(LogDiary).FullName!;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace OrleansKv.Providers.Tests;
 
-/// <remarks>docs/orleans-apps.md, Last states.</remarks>
+/// <remarks>docs/grain-state.md, Last states.</remarks>
 public sealed class StopDeadlineTests
 {
     private readonly FakeTimeProvider _time = new();
