@@ -24,6 +24,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             if (admitted.Value is { } request)
                 using (request.Caller.Reservation)
                     problem = await request.Route.Handler(request);
+            if (problem?.Name == "overloaded") engine.Admission.CountRefused();
             if (problem is not null) await problem.WriteAsync(context);
             // Without a body, nothing else shows a client that a node answered, and not a proxy.
             else if (!context.Response.HasStarted) context.Response.Headers["Served-By"] = "OrleansKv";
@@ -49,7 +50,8 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
         var client = new ClientId(context.Connection.RemoteIpAddress, grant.Value!.Holder);
-        var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context, client);
+        var key = KeyOf(route, path, query);
+        var room = route.IsAlwaysAdmitted ? default : engine.Admission.Enter(context, client, key);
         var caller = new Caller(grant.Value!, Rules)
         {
             Application = application,
@@ -75,6 +77,14 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             caller, (log, holder) => Log.Requested(log, holder, address, method, target),
             route.ComesInRuns ? route.Path : null);
     }
+
+    /// <returns>Null if the request is not for a single key.</returns>
+    private static string? KeyOf(Route route, string path, QueryText query) => route.Keys switch
+    {
+        KeysIn.Path => path,
+        KeysIn.NameParameter => query.Find("name").Value,
+        _ => null,
+    };
 
     private static bool MayChange(HttpRequest request) => request.Method is "PUT" or "DELETE" or "POST";
 

@@ -13,12 +13,6 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
 {
     private const int HighestPort = 65_535;
 
-    /// <summary>
-    /// The timeout of a gateway probe. It allows for a lost first packet, which TCP sends again after a second.
-    /// </summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
-
-    private readonly GatewayScreening _screening = new(ProbeAsync, RealClock.Time);
     private volatile Learned? _learned;
     private IPEndPoint[] _lastVoters = [];
 
@@ -43,7 +37,9 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
     /// <summary>Called when the Orleans client begins to connect.</summary>
     public Action? Connecting { get; set; }
 
-    /// <summary>The failure detector, which is given every gateway address that Orleans may use.</summary>
+    public NodeHealth<EndPoint> Health { get; } = GatewayProbe.NewHealth();
+
+    /// <summary>The monitor of connections, which is given every gateway address that Orleans may use.</summary>
     public GatewayWatch? Watch { get; set; }
 
     public IReadOnlyList<(string Host, int Port)> Given => addresses;
@@ -93,20 +89,18 @@ internal sealed class GatewayAddresses(IReadOnlyList<(string Host, int Port)> ad
         // Former voters stay for one more refresh: Orleans closes unlisted gateways, even with calls in flight.
         IPEndPoint[] gateways = [.. voters.Union(Interlocked.Exchange(ref _lastVoters, voters))];
         var hasHeardVoter = !ReferenceEquals(learned, before) && learned is { Status.Ready: true } && voters.Length > 0;
-        if (!hasHeardVoter && !await GatewayProbe.AnyAnswersAsync(Array.ConvertAll(gateways, ProbeAsync)))
+        if (!hasHeardVoter && !await Health.AnyServesAsync(gateways))
             gateways = await ResolveAsync([.. addresses, .. learned?.All ?? []]);
         if (gateways.Length == 0)
             throw new SocketException((int)SocketError.HostNotFound, $"DNS resolves none of {this}.");
         Watch?.Add(gateways);
-        gateways = await _screening.FilterAsync(gateways);
-        return [.. gateways.Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
+        // Orleans would wait for each address that drops packets, at its start or during a call.
+        var usable = await Health.ScreenAsync([.. gateways]);
+        return [.. usable.Select(ip => new Uri($"gwy.tcp://{ip}/0"))];
     }
 
     private static (string Host, int Port)[] GatewaysOf(IEnumerable<NodeStatus> nodes) =>
         [.. nodes.Select(node => TryParse(node.Gateway ?? "")).OfType<(string, int)>()];
-
-    private static Task<ProbeResult> ProbeAsync(IPEndPoint gateway) =>
-        GatewayProbe.RunAsync(gateway, MaxWait, RealClock.Time);
 
     /// <summary>Resolves the names. One whose first lookup lags behind the others is left to a later refresh.</summary>
     private static async Task<IPEndPoint[]> ResolveAsync(IReadOnlyList<(string Host, int Port)> named)

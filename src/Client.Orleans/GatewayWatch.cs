@@ -10,7 +10,7 @@ namespace OrleansKv.Client;
 /// keeps sending calls to one that hangs.
 /// </summary>
 /// <remarks>
-/// While a call is slow, the gateways are probed. One that stays silent although another answers has its connection
+/// While a call is overdue, <see cref="NodeHealth{TNode}"/> judges the gateways. One that is silent has its connection
 /// aborted, and new ones refused: Orleans then leaves it as it leaves a gateway that was killed.
 /// </remarks>
 internal sealed class GatewayWatch : IDisposable
@@ -24,15 +24,8 @@ internal sealed class GatewayWatch : IDisposable
     private static readonly TimeProvider Time = TimeProvider.System;
 #pragma warning restore RS0030
 
-    /// <summary>
-    /// How long a call may be overdue before the gateways are probed. Also the shortest pause between rounds of probes.
-    /// </summary>
-    private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(200);
-
-    /// <summary>
-    /// How long after the first answer to a probe the other gateways may take, before they count as silent.
-    /// </summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(700);
+    /// <summary>How long a call may be unanswered before the gateways are checked.</summary>
+    private static readonly TimeSpan UsualTime = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
     /// How long pending calls may still finish after a connection closes, before all are canceled. Orleans does not say
@@ -40,7 +33,6 @@ internal sealed class GatewayWatch : IDisposable
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan MaxProbe = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRefusal = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -55,13 +47,21 @@ internal sealed class GatewayWatch : IDisposable
     /// </summary>
     private readonly ConcurrentDictionary<EndPoint, CancellationTokenSource> _known = new();
 
+    private readonly OverdueCalls _overdue = new(Time);
+    private readonly NodeHealth<EndPoint> _health;
+    private readonly Func<TimeSpan, bool> _check;
     private CancellationTokenSource _calls = new();
-    private int _isProbing;
+    private long _checkedAt;
     private int _closed;
     private volatile bool _seesConnections;
     private volatile bool _isDisposed;
 
-    public GatewayWatch() => Detour = new(Route, Time);
+    public GatewayWatch(NodeHealth<EndPoint> health)
+    {
+        _health = health;
+        _check = CheckGateways;
+        Detour = new(Route, Time);
+    }
 
     /// <summary>
     /// A token for calls that begin now. It is canceled when a gateway fails, since those calls may be lost.
@@ -86,10 +86,10 @@ internal sealed class GatewayWatch : IDisposable
         foreach (var gateway in gateways) _known.GetOrAdd(gateway, _ => new());
     }
 
-    /// <summary>Starts a timer that probes the gateways while a call is slow. Dispose it when the call ends.</summary>
+    /// <summary>Checks the gateways while a call is overdue. Dispose the result when the call ends.</summary>
     /// <param name="expected">How long the node may deliberately delay its answer, as in a long poll.</param>
-    public ITimer WatchCall(TimeSpan expected) =>
-        Time.CreateTimer(static watch => _ = ((GatewayWatch)watch!).ProbeAsync(), this, expected + Slow, Slow);
+    public IDisposable WatchCall(TimeSpan expected, CancellationTokenSource call) =>
+        _overdue.Watch(expected + UsualTime, _check, call);
 
     /// <summary>Wraps Orleans' connection factory, so that its connections can be observed and aborted.</summary>
     public IConnectionFactory Around(IConnectionFactory sockets) =>
@@ -97,42 +97,30 @@ internal sealed class GatewayWatch : IDisposable
 
     public void Dispose() => _isDisposed = true;
 
-    private async Task ProbeAsync()
+    /// <summary>Checks all gateways, because Orleans does not say which one has the overdue call.</summary>
+    /// <returns>False: the call ends only if a connection closes.</returns>
+    private bool CheckGateways(TimeSpan overdue)
     {
-        if (Interlocked.Exchange(ref _isProbing, 1) != 0) return;
-        try
+        if (Time.GetElapsedTime(Volatile.Read(ref _checkedAt)) < OverdueCalls.Interval / 2) return false;
+        Volatile.Write(ref _checkedAt, Time.GetTimestamp());
+        foreach (var (gateway, connections) in _known)
         {
-            var gateways = _known.Where(known => !known.Value.IsCancellationRequested).ToArray();
-            using var limit = new CancellationTokenSource(MaxProbe, Time);
-            var probes = Array.ConvertAll(gateways, gateway => GatewayProbe.RunAsync(gateway.Key, limit.Token));
-            // If none answers, the client itself may be cut off or paused.
-            if (await GatewayProbe.AnyAnswersAsync(probes).ConfigureAwait(false))
-            {
-                await ((Task)Task.WhenAll(probes).WaitAsync(Silence, Time))
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                foreach (var (gateway, probe) in gateways.Zip(probes))
-                {
-                    var result = probe.IsCompleted ? await probe.ConfigureAwait(false) : ProbeResult.Silent;
-                    if (result == ProbeResult.Silent) _ = RefuseAsync(gateway.Key, gateway.Value);
-                    if (result == ProbeResult.Refuses && _known.Count > KeptGateways) _known.TryRemove(gateway);
-                }
-            }
-            await limit.CancelAsync().ConfigureAwait(false);
-            await Task.Delay(Slow, Time).ConfigureAwait(false);
+            if (connections.IsCancellationRequested || _health.WasHeardLately(gateway)) continue;
+            _health.Compare(gateway, _known.Keys, overdue);
+            if (_health.IsSilent(gateway)) _ = RefuseAsync(gateway, connections);
+            else if (_known.Count > KeptGateways && _health.LastProbeOf(gateway)?.Result == ProbeResult.Refuses)
+                _known.TryRemove(gateway, out _);
         }
-        finally
-        {
-            Volatile.Write(ref _isProbing, 0);
-        }
+        return false;
     }
 
     private async Task RefuseAsync(EndPoint gateway, CancellationTokenSource connections)
     {
         await connections.CancelAsync().ConfigureAwait(false);
         var since = Time.GetTimestamp();
-        do await Task.Delay(Slow, Time).ConfigureAwait(false);
+        do await Task.Delay(OverdueCalls.Interval, Time).ConfigureAwait(false);
         while (!_isDisposed && Time.GetElapsedTime(since) < MaxRefusal
-            && await GatewayProbe.RunAsync(gateway, MaxProbe, Time).ConfigureAwait(false) == ProbeResult.Silent);
+            && await _health.ProbeAsync(gateway).ConfigureAwait(false) == ProbeResult.Silent);
         if (_known.Count > KeptGateways) _known.TryRemove(new(gateway, connections));
         else _known.TryUpdate(gateway, new(), connections);
     }
@@ -156,6 +144,7 @@ internal sealed class GatewayWatch : IDisposable
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, silent);
             var connection = await sockets.ConnectAsync(endpoint, attempt.Token).ConfigureAwait(false);
             InUse[connection] = endpoint;
+            connection.Transport = new ObservedPipe(connection.Transport, () => watch._health.Heard(endpoint));
             var abort = silent.Register(connection.Abort);
             connection.ConnectionClosed.Register(() =>
             {

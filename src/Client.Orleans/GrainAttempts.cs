@@ -84,8 +84,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         return TryAsync<HistoryRead?, HistoryRead?>(
             CallAsync,
             read => read?.Unavailable is { } reason
-                ? new Attempt<HistoryRead?>.Busy(reason, null)
-                : new Attempt<HistoryRead?>.Answered(read, true),
+                ? Attempt<HistoryRead?>.NotServed(reason, read.IsOverloaded)
+                : new Attempt<HistoryRead?>.Answered(read, true) { Bytes = read?.Bytes ?? 0 },
             maxWait, cancellation);
 
         async Task<HistoryRead?> CallAsync(IStoreGrain store, CancellationToken stop)
@@ -131,8 +131,12 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         CancellationToken cancellation)
     {
         return TryAsync<TransactionReply, TransactionResult>(
-            CallAsync, reply => TransactionAttempts.Classify(ResultOf(reply)), maxWait, cancellation,
+            CallAsync, AttemptOf, maxWait, cancellation,
             via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null);
+
+        Attempt<TransactionResult> AttemptOf(TransactionReply reply) => reply.Outcome.IsOverloaded
+            ? Attempt<TransactionResult>.NotServed(reply.Outcome.Reason!, isOverloaded: true)
+            : TransactionAttempts.Classify(ResultOf(reply)) with { Bytes = reply.Results.Sum(r => BytesOf(r.Read)) };
 
         static BatchResult StepOf(StepResult step) =>
             PreparedTransaction.ResultOf(step.Read?.ToResult(), step.Written?.ToResult());
@@ -203,8 +207,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
                 ? store.ListAsync(query.Prefix, query.After, query.Limit, withValues, stop)
                 : store.ListRangeAsync(query, withValues, stop),
             page => page.Error is { } error
-                ? new Attempt<KeyPage>.Busy(error, null)
-                : new Attempt<KeyPage>.Answered(page, true),
+                ? Attempt<KeyPage>.NotServed(error, page.IsOverloaded)
+                : new Attempt<KeyPage>.Answered(page, true) { Bytes = page.Entries.Sum(BytesOf) },
             maxWait, cancellation);
 
     public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan maxWait, CancellationToken cancellation) =>
@@ -257,13 +261,14 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         var closed = gateways.Closed;
         using var onLoss = lost.UnsafeRegister(Cancel, stop);
         using var onCancel = cancellation.UnsafeRegister(Cancel, stop);
-        using var watched = gateways.WatchCall(expected);
+        using var watched = gateways.WatchCall(expected, stop);
         IsInAttempt.Value = true;
         StoreContext.Enter(); // a program's own Orleans client may lack the filter
         try
         {
             var end = classify(await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false));
-            if (end is not Attempt<TResult>.Answered) Leave(route);
+            // Without the routes to the owners, each change would cost the overloaded nodes one more hop.
+            if (end is not (Attempt<TResult>.Answered or { Cause: FailureCause.Overloaded })) Leave(route);
             if (via is null && end is Attempt<ClusterStatus>.Answered(var status, _))
                 gateways.Detour.BeginCheck(route, status, StatusSource);
             else gateways.Detour.Refresh(StatusSource);
@@ -291,6 +296,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
+    private static long BytesOf(KeyRead? read) => read?.Value?.Length ?? 0;
+
     private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
 
     private int? RouteToOwner(string key, TimeSpan maxWait) => maxWait > Failover ? Owners.ForChange(key) : null;
@@ -306,8 +313,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
 
     private static Attempt<ReadResult> Classify(KeyRead read) => read.ToResult() switch
     {
-        ReadResult.Unavailable unavailable => new Attempt<ReadResult>.Busy(unavailable.Reason, null),
-        var result => new Attempt<ReadResult>.Answered(result, true),
+        ReadResult.Unavailable unavailable => Attempt<ReadResult>.NotServed(unavailable.Reason, read.IsOverloaded),
+        var result => new Attempt<ReadResult>.Answered(result, true) { Bytes = BytesOf(read) },
     };
 
     /// <summary>
@@ -315,13 +322,13 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     /// retried until the client's deadline.
     /// </summary>
     private static Attempt<WriteResult> Classify(KeyChange change, KeyWrite write) =>
-        change.Deadline != 0 && write.Kind == WriteKind.NotApplied
+        change.Deadline != 0 && write is { Kind: WriteKind.NotApplied, IsOverloaded: false }
             ? new Attempt<WriteResult>.Answered(write.ToResult(), false)
             : Classify(write);
 
     private static Attempt<WriteResult> Classify(KeyWrite write) => write.ToResult() switch
     {
-        WriteResult.NotApplied refused => new Attempt<WriteResult>.Busy(refused.Reason, null),
+        WriteResult.NotApplied refused => Attempt<WriteResult>.NotServed(refused.Reason, write.IsOverloaded),
         WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<WriteResult>.Lost(unknown.Reason),
         var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed or WriteResult.Unknown),
     };

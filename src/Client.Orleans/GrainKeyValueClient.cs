@@ -120,8 +120,8 @@ internal sealed class GrainKeyValueClient : IChangeClient
         string name, PreparedOperation operation,
         Func<string, KeyChange, TimeSpan, CancellationToken, Task<Attempt<WriteResult>>> attempt,
         CancellationToken cancellationToken) => _calls.SendAsync(
-        new(name, Operation.OfChange(operation.Change!.Condition), operation.Deadline), operation.Key.Text,
-        KeyChange.From(operation.Change), attempt, cancellationToken);
+        Operation.Change(name, operation.Key.Text, operation.Change!, operation.Deadline), operation.Key.Text,
+        KeyChange.From(operation.Change!), attempt, cancellationToken);
 
     private static KeyEntry EntryOf(string key, KeyRead read) =>
         new(key, read.Revision, Bytes.ToValue(read.Value, read.ContentType), read.ExpiresAt);

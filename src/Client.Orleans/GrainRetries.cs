@@ -39,8 +39,9 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
     {
         services.TryAddSingleton(provider =>
         {
-            var watch = new GatewayWatch();
-            if (provider.GetService<IGatewayListProvider>() is GatewayAddresses list) list.Watch = watch;
+            var list = provider.GetService<IGatewayListProvider>() as GatewayAddresses;
+            var watch = new GatewayWatch(list?.Health ?? GatewayProbe.NewHealth());
+            list?.Watch = watch;
             return watch;
         });
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, GrainRetries>());
@@ -95,10 +96,10 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
                 AnswerAsync(call, Store.ReadAsync(key, Consistency.Settled, null, cancellation), KeyRead.From),
             (nameof(IStoreGrain.GetHistoryAsync), [string key]) =>
                 AnswerAsync(call, Store.GetHistoryAsync(key, cancellation), read => read),
-            (nameof(IStoreGrain.ChangeAsync), [string key, KeyChange change]) =>
-                Written(Store.SendAsync(OperationOf(change), key, change, Store.Attempts.ChangeAsync, cancellation)),
+            (nameof(IStoreGrain.ChangeAsync), [string key, KeyChange change]) => Written(
+                Store.SendAsync(OperationOf(key, change), key, change, Store.Attempts.ChangeAsync, cancellation)),
             (nameof(IStoreGrain.PushAsync), [string prefix, KeyChange put]) => Written(Store.SendAsync(
-                OperationOf(put) with { Name = "push" }, prefix, put, Store.Attempts.PushAsync, cancellation)),
+                OperationOf(prefix, put) with { Name = "push" }, prefix, put, Store.Attempts.PushAsync, cancellation)),
             (nameof(IStoreGrain.ClearAsync), []) => Written(Store.ClearAsync(cancellation)),
             (nameof(IStoreGrain.BeginClearAsync), []) =>
                 Written(Store.WriteAsync(new("clear", Repetition.Read), Store.Attempts.BeginClearAsync, cancellation)),
@@ -123,10 +124,10 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
     }
 
     /// <exception cref="ArgumentException">The change is not valid.</exception>
-    private static Operation OperationOf(KeyChange sent)
+    private static Operation OperationOf(string key, KeyChange sent)
     {
         var change = sent.ToChange();
-        return new(change.Operation.CallName, Operation.OfChange(change.Condition));
+        return Operation.Change(change.Operation.CallName, key, change, deadline: null);
     }
 
     private static async Task AnswerAsync<TEnd, TAnswer>(

@@ -9,7 +9,11 @@ internal sealed class StoreCalls
 {
     private const string Transport = "orleans";
 
+    /// <summary>The most calls in flight: as many as one node admits by default. They share a few connections.</summary>
+    private const int InFlight = 1024;
+
     private static readonly string[] Cluster = ["the cluster"];
+    private static readonly Operation Status = new("status", Repetition.Read) { IsUrgent = true };
 
     private readonly RetryLoop<string> _loop;
     private readonly ILogger _logger;
@@ -19,7 +23,7 @@ internal sealed class StoreCalls
     {
         (Attempts, _logger, _time) = (attempts, logger, time);
 #pragma warning disable RS0030 // jitter of retries, which no test has to repeat
-        _loop = new(retry, time, Random.Shared) { Transport = Transport, Failed = NoteFailure };
+        _loop = new(retry, time, Random.Shared) { Transport = Transport, Failed = NoteFailure, MaxInFlight = InFlight };
 #pragma warning restore RS0030
     }
 
@@ -30,7 +34,7 @@ internal sealed class StoreCalls
     {
         var settles = consistency == Consistency.Settled;
         var ended = await RunAsync<ReadResult>(
-            new("get", Repetition.Read, deadline),
+            Operation.Get(key, deadline),
             (p, c) => settles ? Attempts.ReadSettledAsync(key, p, c) : Attempts.ReadAsync(key, p, c), cancellation)
             .ConfigureAwait(false);
         return ended is RetryResult<ReadResult>.Answered(var result, _)
@@ -83,8 +87,7 @@ internal sealed class StoreCalls
 
     /// <exception cref="StoreUnavailableException">No node answered.</exception>
     public async Task<ClusterStatus> StatusAsync(CancellationToken cancellation) => AnswerOf(
-        await RunAsync<ClusterStatus>(new("status", Repetition.Read), Attempts.StatusAsync, cancellation)
-            .ConfigureAwait(false));
+        await RunAsync<ClusterStatus>(Status, Attempts.StatusAsync, cancellation).ConfigureAwait(false));
 
     public async Task<RetryResult<TReply>> RunAsync<TReply>(
         Operation operation, Func<TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,

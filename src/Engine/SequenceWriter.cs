@@ -47,6 +47,7 @@ public sealed class SequenceWriter(StoreEngine engine)
         group.RemoveAll(push => push.Waited > EngineLimits.EditTimeout && push.TrySetResult(Starved));
         if (group.Count == 0) return;
         var results = await new SequenceTransaction(engine, prefix, group).RunAsync();
+        foreach (var push in group) engine.Admission.Measured(push.Since, push.Put.Value!.Bytes.Length);
         var unnoted = new List<Push>();
         foreach (var (push, result) in group.Zip(results))
             if (group.Count > 1 && result.Value is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
@@ -72,7 +73,8 @@ public sealed class SequenceWriter(StoreEngine engine)
 internal sealed class Push(Caller caller, Change put, TimeProvider time)
     : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
 {
-    private readonly long _since = time.GetTimestamp();
+    /// <summary>The timestamp of the push's arrival.</summary>
+    public long Since { get; } = time.GetTimestamp();
 
     public Caller Caller => caller;
 
@@ -83,5 +85,5 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
     /// <summary>The write, with the time spent in the queue added to its age if it is a retry.</summary>
     public Change Aged => put.After(Waited);
 
-    public TimeSpan Waited => time.GetElapsedTime(_since);
+    public TimeSpan Waited => time.GetElapsedTime(Since);
 }

@@ -74,7 +74,8 @@ public sealed class StoreEngine(
         // A settled read writes to the disks, and can abort another client's transaction.
         var role = consistency == Consistency.Settled ? Role.Write : Role.Read;
         if ((caller.Lacks(role, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal) return refusal;
-        return await store.GetAsync(Sampled(caller, key, isWrite: false), consistency, cancellation);
+        var stored = Sampled(caller, key, isWrite: false);
+        return await store.GetAsync(stored, consistency, UntilEnd(caller, cancellation));
     }
 
     /// <summary>Validates a change of one key, and applies it.</summary>
@@ -136,7 +137,11 @@ public sealed class StoreEngine(
             MaxReadBytes = Math.Max(Options.MaxBatchAnswerBytes, Limits.ValueBytes),
         };
         for (var i = 0; i < stored.Keys.Count; i++) Sampler.Count(stored.Keys[i], plan.MayWrite.Contains(i));
-        return await store.TransactAsync(stored, caller.Deadline, cancellation);
+        var started = time.GetTimestamp();
+        var result = await store.TransactAsync(stored, caller.Deadline, UntilEnd(caller, cancellation));
+        // A large transaction is slow on an idle node too, so its time says nothing about the load.
+        if (turn is null && (place ?? caller.Reservation?.Place) is not null) Admission.Measured(started, 0);
+        return result is WriteResult.NotApplied { Cause: Cause.Overloaded } ? Overloaded : result;
     }
 
     /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
@@ -161,8 +166,6 @@ public sealed class StoreEngine(
         var needsSlot = query.Limit > 1;
         if (needsSlot && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
         // Without a reservation, the caller counts toward the listing limit only while this page is read.
-        // The grains and the embedded client are not counted: all their callers have one identity, so a greedy one
-        // would fill the queue for the others, including the providers on which a silo depends.
         var ownsSlot = caller.Reservation is null && caller.Rules.WaitsForRoom;
         if (ownsSlot && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
             return Overloaded;
@@ -218,6 +221,18 @@ public sealed class StoreEngine(
         ?? (prefix.Length == 0 || Key.TryCreateExisting(prefix, out _, out var error)
             ? null
             : new Refusal.NotAPrefix(error));
+
+    /// <summary>
+    /// Returns the token for an operation that cannot be stopped once it has begun. An admitted request waits for the
+    /// end of that operation even if its client has left. Otherwise it would free its place while its work continues,
+    /// and impatient clients could start any amount of work.
+    /// </summary>
+    private static CancellationToken UntilEnd(Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Reservation is null && !caller.Rules.WaitsForRoom) return cancellation;
+        cancellation.ThrowIfCancellationRequested();
+        return CancellationToken.None;
+    }
 
     private Refusal? AdmitClear(Caller caller)
     {
@@ -312,7 +327,8 @@ public sealed class StoreEngine(
         if (place is not null) change = change.After(time.GetElapsedTime(arrived, started));
         try
         {
-            return await store.ChangeAsync(Sampled(caller, key, isWrite: true), change, caller.Deadline, cancellation);
+            var stored = Sampled(caller, key, isWrite: true);
+            return await store.ChangeAsync(stored, change, caller.Deadline, UntilEnd(caller, cancellation));
         }
         finally
         {

@@ -15,6 +15,9 @@ public sealed class HistoryRead
 
     [Id(4)] internal DateTimeOffset? StoreTime { get; init; }
 
+    /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
+    [Id(5)] internal bool IsOverloaded { get; init; }
+
     /// <summary>Converts a history into the form that is sent.</summary>
     public static HistoryRead From(KeyHistory history)
     {

@@ -22,6 +22,9 @@ public sealed class KeyPage
     /// <inheritdoc cref="ListResult.Count"/>
     [Id(4)] public long Count { get; init; }
 
+    /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
+    [Id(5)] internal bool IsOverloaded { get; init; }
+
     /// <summary>Converts a page into the form that is sent.</summary>
     public static KeyPage From(ListResult result, bool withValues) => new()
     {

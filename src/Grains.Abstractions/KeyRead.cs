@@ -38,6 +38,9 @@ public sealed class KeyRead
     /// <inheritdoc cref="ReadResult.Found.StoreTime"/>
     [Id(6)] internal DateTimeOffset? StoreTime { get; init; }
 
+    /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
+    [Id(7)] internal bool IsOverloaded { get; init; }
+
     /// <summary>Converts a result into the form that is sent.</summary>
     public static KeyRead From(ReadResult result) => result switch
     {

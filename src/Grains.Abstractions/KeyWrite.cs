@@ -64,6 +64,9 @@ public sealed class KeyWrite
 
     [Id(7)] internal string? ContentType { get; init; }
 
+    /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
+    [Id(8)] internal bool IsOverloaded { get; init; }
+
     /// <summary>Converts a result into the form that is sent.</summary>
     public static KeyWrite From(WriteResult result)
     {

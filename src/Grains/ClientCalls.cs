@@ -9,43 +9,53 @@ namespace OrleansKv.Grains;
 internal static class ClientCalls
 {
     /// <summary>
-    /// The caller that represents every Orleans client. It has all permissions; with TLS, a client needs a certificate
-    /// of the cluster to connect.
+    /// An Orleans client as the engine sees it. It has all permissions; with TLS, a client needs a certificate of the
+    /// cluster to connect.
     /// </summary>
     public static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
 
-    public static Task<KeyRead> GetAsync(StoreEngine engine, string key, CancellationToken cancellation) =>
-        GetAsync(engine, key, Consistency.Linearizable, cancellation);
-
     public static async Task<KeyRead> GetAsync(
-        StoreEngine engine, string key, Consistency consistency, CancellationToken cancellation)
+        StoreEngine engine, Caller caller, string key, Consistency consistency, CancellationToken cancellation)
     {
         using var span = Trace();
-        var read = await engine.GetAsync(Client, KeyOf(engine, key, true), consistency, cancellation);
+        var named = KeyOf(engine, key, mustExist: true);
+        var read = await new AdmittedCalls(engine, caller).GetAsync(named, consistency, cancellation);
+        if (read.Refusal is Refusal.Overloaded refusal)
+            return new() { Kind = ReadKind.Unavailable, Reason = refusal.Message, IsOverloaded = true };
         var result = read.OrThrow(nameof(key));
         return KeyRead.From(result is ReadResult.Found found ? found.Dated(engine.Time) : result);
     }
 
     public static async Task<HistoryRead> GetHistoryAsync(
-        StoreEngine engine, string key, CancellationToken cancellation)
+        StoreEngine engine, Caller caller, string key, CancellationToken cancellation)
     {
         using var span = Trace();
-        var read = await engine.GetHistoryAsync(Client, KeyOf(engine, key, true), cancellation);
-        return read.Refusal is Refusal.Unavailable(var reason)
-            ? new() { Unavailable = reason }
+        var named = KeyOf(engine, key, mustExist: true);
+        var read = await new AdmittedCalls(engine, caller).GetHistoryAsync(named, cancellation);
+        return read.Refusal is Refusal.Unavailable or Refusal.Overloaded
+            ? new() { Unavailable = read.Refusal.Message, IsOverloaded = read.Refusal is Refusal.Overloaded }
             : HistoryRead.From(read.OrThrow(nameof(key)));
     }
 
     public static async Task<KeyWrite> ChangeAsync(
-        StoreEngine engine, string key, KeyChange change, CancellationToken cancellation)
+        StoreEngine engine, Caller caller, string key, KeyChange change, CancellationToken cancellation)
     {
         using var span = Trace();
         ArgumentNullException.ThrowIfNull(change);
         var valid = change.ToChange();
-        var (named, caller) = (KeyOf(engine, key, valid.IsDelete), Client with { Deadline = new(change.Deadline) });
-        cancellation.ThrowIfCancellationRequested();
-        return KeyWrite.From((await engine.ChangeAsync(caller, named, valid, cancellation)).OrThrow(nameof(key)));
+        var named = KeyOf(engine, key, valid.IsDelete);
+        if (change.Deadline != 0) caller = caller with { Deadline = new(change.Deadline) };
+        var written = await new AdmittedCalls(engine, caller).ChangeAsync(named, valid, cancellation);
+        return IfOverloaded(written.Refusal) ?? KeyWrite.From(written.OrThrow(nameof(key)));
     }
+
+    /// <summary>
+    /// Returns the answer to a change that was refused for overload; otherwise null. It must not be an exception, which
+    /// clients count as a lost answer.
+    /// </summary>
+    public static KeyWrite? IfOverloaded(Refusal? refusal) => refusal is Refusal.Overloaded
+        ? new() { Kind = WriteKind.NotApplied, Reason = refusal.Message, IsOverloaded = true }
+        : null;
 
     /// <summary>Continues the client's trace in the calling async method, which disposes the span.</summary>
     public static Activity? Trace([CallerMemberName] string method = "") =>

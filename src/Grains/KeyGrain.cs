@@ -75,15 +75,16 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     /// this node owns the key.
     /// </summary>
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetAsync(engine, ActiveKey.Key.Text, cancellationToken);
+        ClientCalls.GetAsync(
+            engine, ClientCalls.Client, ActiveKey.Key.Text, Consistency.Linearizable, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetHistoryAsync(engine, ActiveKey.Key.Text, cancellationToken);
+        ClientCalls.GetHistoryAsync(engine, ClientCalls.Client, ActiveKey.Key.Text, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken) =>
-        ClientCalls.ChangeAsync(engine, ActiveKey.Key.Text, change, cancellationToken);
+        ClientCalls.ChangeAsync(engine, ClientCalls.Client, ActiveKey.Key.Text, change, cancellationToken);
 
     /// <summary>
     /// Deactivates the grain from a pool thread. The caller may be another grain that is activating, which holds its

@@ -14,21 +14,30 @@ namespace OrleansKv.Grains;
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType("orleanskv-store")] // see NodeGrainTypes
 internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view)
-    : Grain, IStoreGrain, ITransactionGrain
+    : Grain, IStoreGrain, ITransactionGrain, IIncomingGrainCallFilter
 {
-    private static Caller Client => ClientCalls.Client;
+    /// <summary>The client of the call that has just begun. A method must read it before its first await.</summary>
+    private Caller Client { get; set; } = ClientCalls.Client;
+
+    /// <summary>Notes which client is calling, so that an overloaded node can give each its share.</summary>
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        var instance = context.SourceId.GetHashCode();
+        if (Client.Instance != instance) Client = Client with { Instance = instance };
+        return context.Invoke();
+    }
 
     public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
-        ClientCalls.GetAsync(engine, key, cancellationToken);
+        ClientCalls.GetAsync(engine, Client, key, Consistency.Linearizable, cancellationToken);
 
     public Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken) =>
-        ClientCalls.GetAsync(engine, key, Consistency.Settled, cancellationToken);
+        ClientCalls.GetAsync(engine, Client, key, Consistency.Settled, cancellationToken);
 
     public Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken) =>
-        ClientCalls.GetHistoryAsync(engine, key, cancellationToken);
+        ClientCalls.GetHistoryAsync(engine, Client, key, cancellationToken);
 
     public Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken) =>
-        ClientCalls.ChangeAsync(engine, key, change, cancellationToken);
+        ClientCalls.ChangeAsync(engine, Client, key, change, cancellationToken);
 
     public async Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken)
     {
@@ -37,8 +46,8 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         ArgumentNullException.ThrowIfNull(put);
         var (key, caller) = (engine.Sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
         cancellationToken.ThrowIfCancellationRequested();
-        var pushed = await engine.Sequences.PushAsync(caller, key.OrThrow(nameof(prefix)), put.ToChange());
-        return KeyWrite.From(pushed.OrThrow(nameof(put)));
+        var pushed = await new AdmittedCalls(engine, caller).PushAsync(key.OrThrow(nameof(prefix)), put.ToChange());
+        return ClientCalls.IfOverloaded(pushed.Refusal) ?? KeyWrite.From(pushed.OrThrow(nameof(put)));
     }
 
     public async Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken)
@@ -53,7 +62,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
             Idempotency = call.IdempotencyKey is { } text ? new(text, call.Age) : null,
         };
         cancellationToken.ThrowIfCancellationRequested();
-        var ended = (await engine.TransactAsync(Client, request, _ => 0, cancellationToken)).OrThrow();
+        var outcome = await new AdmittedCalls(engine, Client).TransactAsync(request, cancellationToken);
+        if (ClientCalls.IfOverloaded(outcome.Refusal) is { } refused) return new(refused, false, [], null);
+        var ended = outcome.OrThrow();
         return new(KeyWrite.From(ended.Result), ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
 
         KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key), step.Change?.ToChange());
@@ -96,7 +107,10 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(query);
-        return KeyPage.From((await engine.ListAsync(Client, query.Checked(), cancellationToken)).OrThrow(), withValues);
+        var page = await new AdmittedCalls(engine, Client).ListAsync(query.Checked(), cancellationToken);
+        return page.Refusal is Refusal.Overloaded refusal
+            ? new() { Error = refusal.Message, IsOverloaded = true }
+            : KeyPage.From(page.OrThrow(), withValues);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>

@@ -52,7 +52,7 @@ internal sealed class EmbeddedNode(
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _closing = new();
-    private IKeyValueClient? _client;
+    private HttpKeyValueClient? _client;
     private RequestedVoterChange? _change;
     private Task _changing = Task.CompletedTask;
     private HostedNode? _node;
@@ -126,10 +126,9 @@ internal sealed class EmbeddedNode(
     /// <param name="application">The name of the application, which all providers of a silo share.</param>
     public IKeyValueClient ClientOf(string application)
     {
-        lock (_gate)
-            return _client ??= UsesHttp
-                ? new HttpKeyValueClient(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>())
-                : NewLocalClient(application);
+        // Each provider gets its own, so that a flood of state writes leaves the others their share of the node.
+        if (!UsesHttp) return NewLocalClient(application);
+        lock (_gate) return _client ??= new(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>());
     }
 
 #pragma warning disable RS0030 // jitter of retries, which no test has to repeat
@@ -195,7 +194,7 @@ internal sealed class EmbeddedNode(
         await _changing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_node is not null) await _node.DisposeAsync();
         _closing.Dispose();
-        (_client as IDisposable)?.Dispose();
+        _client?.Dispose();
     }
 
     /// <summary>

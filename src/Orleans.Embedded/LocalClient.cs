@@ -21,27 +21,34 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     private static readonly string[] LocalTarget = ["the replica of this silo"];
     private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
 
-    private readonly RetryLoop<string> _loop = new(Policy, time, random) { Transport = "embedded" };
+    private readonly RetryLoop<string> _loop =
+        new(Policy, time, random) { Transport = "embedded", MaxInFlight = 1024 };
 
-    private readonly Caller _caller =
-        new(Grant.Everything("the application"), DoorRules.Default) { Application = application };
+    private readonly Caller _caller = new(Grant.Everything("the application"), DoorRules.Default)
+    {
+        Application = application,
+        Instance = random.Next(),
+    };
 
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
 
     public ILogger Logger => log;
+
+    private AdmittedCalls Calls => new(node.Engine, _caller);
 
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         var (valid, given) = (KeyOf(key, nameof(key)), options.Checked());
         var ended = await RunAsync<ReadResult>(
-            new("get", Repetition.Read, given.Deadline),
+            Operation.Get(key, given.Deadline),
             async stop => node.IsStranded
                 ? new Attempt<ReadResult>.Answered(new ReadResult.Unavailable(Stranded), true)
-                : (await node.Engine.GetAsync(_caller, valid, given.Consistency, stop)).OrThrow() switch
+                : await Calls.GetAsync(valid, given.Consistency, stop) switch
                 {
-                    ReadResult.Unavailable(var reason) => Busy<ReadResult>(reason),
-                    var read => new Attempt<ReadResult>.Answered(read, true),
+                    { Refusal: Refusal.Overloaded refusal } => Overloaded<ReadResult>(refusal),
+                    { Value: ReadResult.Unavailable(var reason) } => Busy<ReadResult>(reason),
+                    var read => new Attempt<ReadResult>.Answered(read.OrThrow(), true),
                 },
             cancellationToken).ConfigureAwait(false);
         return ended is RetryResult<ReadResult>.Answered(var result, _)
@@ -63,11 +70,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         string prefix, Value value, WriteOptions? options = null, CancellationToken cancellationToken = default)
     {
         var put = SequenceCalls.Prepare(prefix, value, options);
-        var sequences = node.Engine.Sequences;
-        var key = sequences.KeyOf(_caller, prefix).OrThrow(nameof(prefix));
-        return SendAsync(
-            "push", put, (change, stop) => new(sequences.PushAsync(_caller, key, change).WaitAsync(stop)),
-            cancellationToken);
+        var key = node.Engine.Sequences.KeyOf(_caller, prefix).OrThrow(nameof(prefix));
+        return SendAsync("push", put, (change, _) => Calls.PushAsync(key, change), cancellationToken);
     }
 
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
@@ -105,11 +109,12 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         var valid = query.Checked();
         var ended = await RunAsync<ListResult>(
             new("list", Repetition.Read),
-            async stop => (await node.Engine.ListAsync(_caller, valid, stop)).OrThrow() switch
+            async stop => await Calls.ListAsync(valid, stop) switch
             {
-                { Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),
-                { Error: { } reason } => Busy<ListResult>(reason),
-                var found => new Attempt<ListResult>.Answered(found, true),
+                { Refusal: Refusal.Overloaded refusal } => Overloaded<ListResult>(refusal),
+                { Value.Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),
+                { Value.Error: { } reason } => Busy<ListResult>(reason),
+                var found => new Attempt<ListResult>.Answered(found.OrThrow(), true),
             },
             cancellationToken).ConfigureAwait(false);
         return ended is RetryResult<ListResult>.Answered(var page, _)
@@ -125,8 +130,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         var valid = KeyOf(key, nameof(key));
         var ended = await RunAsync<KeyHistory>(
             new("history", Repetition.Read),
-            async stop => await node.Engine.GetHistoryAsync(_caller, valid, stop) switch
+            async stop => await Calls.GetHistoryAsync(valid, stop) switch
             {
+                { Refusal: Refusal.Overloaded refusal } => Overloaded<KeyHistory>(refusal),
                 { Refusal: Refusal.Unavailable } when node.IsStranded => throw new StoreUnavailableException(Stranded),
                 { Refusal: Refusal.Unavailable(var reason) } => Busy<KeyHistory>(reason),
                 var read => new Attempt<KeyHistory>.Answered(read.OrThrow(), true),
@@ -149,6 +155,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
 
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
+    private static Attempt<T> Overloaded<T>(Refusal refusal) =>
+        Attempt<T>.NotServed(refusal.Message, isOverloaded: true);
+
     private Key KeyOf(string name, string paramName)
     {
         ArgumentNullException.ThrowIfNull(name, paramName);
@@ -160,7 +169,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         var key = KeyOf(operation.Key.Text, "key");
         return await SendAsync(
             operation.Change!.Operation.CallName, operation,
-            (change, stop) => node.Engine.ChangeAsync(_caller, key, change, stop), cancellationToken)
+            (change, stop) => Calls.ChangeAsync(key, change, stop), cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -169,7 +178,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     {
         var (change, age) = (operation.Identified(node.Engine.Ids).Change!, new RepeatAge(time));
         var ended = await RunAsync<WriteResult>(
-            new(name, Operation.OfChange(change.Condition), operation.Deadline),
+            Operation.Change(name, operation.Key.Text, change, operation.Deadline),
             stop => age.TryAsync(since => AttemptAsync(send, change, since, stop)),
             cancellationToken).ConfigureAwait(false);
         return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
@@ -181,7 +190,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     {
         if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
         if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
-        return (await send(change, stop)).OrThrow() switch
+        var written = await send(change, stop);
+        if (written.Refusal is Refusal.Overloaded refusal) return Overloaded<WriteResult>(refusal);
+        return written.OrThrow() switch
         {
             WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
@@ -203,7 +214,9 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         {
             Idempotency = transaction.IdempotencyKey is { } text ? new(text, age ?? default) : null,
         };
-        var ended = (await node.Engine.TransactAsync(_caller, request, _ => 0, stop)).OrThrow();
+        var outcome = await Calls.TransactAsync(request, stop);
+        if (outcome.Refusal is Refusal.Overloaded refusal) return Overloaded<TransactionResult>(refusal);
+        var ended = outcome.OrThrow();
         return TransactionAttempts.Classify(ended.Result is WriteResult.Committed
             ? new(ended.Result, ended.Succeeded,
                 [.. ended.Results.Select(step => PreparedTransaction.ResultOf(step.Read, step.Written))])
@@ -259,9 +272,13 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         _ => null,
     };
 
-    /// <summary>Runs an operation with retries, whose continuations do not wait for a calling grain.</summary>
+    /// <summary>
+    /// Runs an operation with retries, whose continuations do not wait for a calling grain. A caller that cancels does
+    /// not wait for the attempt, which keeps its place until it ends.
+    /// </summary>
     private Task<RetryResult<T>> RunAsync<T>(
         Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken) =>
         Detached.RunAsync(
-            () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => attempt(stop), cancellationToken));
+            () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => attempt(stop), cancellationToken))
+            .WaitAsync(cancellationToken);
 }

@@ -51,6 +51,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         Replica = new(disk, fatal, machine.Thread, _commits, time, machine.Offload)
         {
             HasNoMajorityRoom = HasNoMajorityRoom,
+            MaxScanDelay = TimeSpan.FromMilliseconds(options.Timing.Operation / 2),
         };
         Loops = new(options.Node, time, log, Replica.Fail);
         _voters = new(options, Replica, log, fatal, time, noVote);

@@ -9,15 +9,19 @@ namespace OrleansKv.Api.Http;
 /// </summary>
 internal static class RequestBudget
 {
+    /// <param name="key">The key of a request for a single key; null for other requests.</param>
     /// <returns>A reservation, to be disposed when the request ends, or why the request must be retried.</returns>
-    public static Parsed<Reservation> Enter(this Admission admission, HttpContext context, ClientId client)
+    public static Parsed<Reservation> Enter(this Admission admission, HttpContext context, ClientId client, string? key)
     {
         if (!admission.IsWithinRate(client.Address)) return Problems.TooManyRequests();
         // A body without a Content-Length counts as one byte until it has arrived.
         long? changeBytes = context.Request.Method is "PUT" or "POST" or "DELETE"
             ? context.Request.ContentLength ?? (HasBody(context) ? 1 : 0)
             : null;
-        if (admission.TryEnter(changeBytes, client) is not { } reservation) return Problems.Overloaded();
+        var reservation = admission.TryEnter(changeBytes, client);
+        if (reservation is null && UrgentKeys.IsUrgent(key, creates: context.Request.Headers.IfNoneMatch == "*"))
+            reservation = admission.TryEnterUrgent(changeBytes);
+        if (reservation is null) return Problems.Overloaded();
         context.Features.Set(reservation);
         return reservation;
     }

@@ -255,7 +255,8 @@ internal sealed class FailoverNotices(TextWriter output)
         (null, _) => $"{server} did not answer",
         (var why, FailureCause.ForeignServer or FailureCause.Proxy) => NodeMessage.WithName(server, why),
         (var why, FailureCause.SlowNode) => $"{server} is slow ({why})",
-        (var why, FailureCause.NotServing) => $"{server} does not serve ({NodeMessage.WithoutName(server, why)})",
+        (var why, FailureCause.NotServing or FailureCause.Overloaded) =>
+            $"{server} does not serve ({NodeMessage.WithoutName(server, why)})",
         var (why, _) => $"{server} did not answer ({NodeMessage.WithoutName(server, why)})",
     };
 }

@@ -166,7 +166,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     /// <inheritdoc/>
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
-        var request = new KvRequest(HttpMethod.Get, "/_/cluster");
+        var request = new KvRequest(HttpMethod.Get, "/_/cluster") { IsUrgent = true };
         var body = ReplyMap.Body(await SendAsync("status", request, null, cancellationToken).ConfigureAwait(false));
         return JsonSerializer.Deserialize(body.Span, StatusJson.Default.ClusterStatus)!;
     }

@@ -55,7 +55,7 @@ internal sealed class NodePool : IDisposable
             {
                 Transport = Transport,
                 Answered = NoteAnswer,
-                Failed = (operation, server, reason, _) => NoteFailure(operation, server, reason),
+                Failed = NoteFailure,
                 Found = () => _found.Task,
                 Health = _probes is null ? null : _probes.HealthOf,
             },
@@ -113,13 +113,14 @@ internal sealed class NodePool : IDisposable
     /// <summary>Starts discovering the other nodes, if that is enabled. Called whenever a node has answered.</summary>
     public void Follow()
     {
-        if (_directory?.Start() == true) _ = _directory.RefreshAsync();
+        if (_directory?.Start(Attempts.FirstRoundTrip) == true) _ = _directory.RefreshAsync();
     }
 
-    public void NoteFailure(string operation, Server server, string reason)
+    public void NoteFailure(string operation, Server server, string reason, FailureCause cause = FailureCause.Other)
     {
         ClientTelemetry.Failed(operation, Transport);
         Logger.AttemptFailed(operation, server.Name, reason);
+        if (cause == FailureCause.Overloaded) return;
         if (server == _passedOver) _passedOver = null;
         _directory?.Failed(server);
     }

@@ -6,10 +6,8 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions options)
 {
-    /// <summary>
-    /// The deadline for lock requests that will be retried. It limits the time lost on a node that hangs.
-    /// </summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
+    /// <summary>Enough time for a request at a healthy node.</summary>
+    public static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause after a request that failed.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -44,6 +42,16 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     public TimeProvider Time => field ??= WrapClock?.Invoke(_id, options.TimeProvider) ?? options.TimeProvider;
 
     public long Token { get; private set; }
+
+    /// <summary>How long the latest write for this lock took.</summary>
+    public TimeSpan RoundTrip { get; set; }
+
+    /// <summary>
+    /// The deadline for lock requests that will be retried. It limits the time lost on a node that hangs, and grows if
+    /// all answers are late.
+    /// </summary>
+    public TimeSpan MaxWait =>
+        TimeSpan.FromTicks(Math.Clamp(2 * RoundTrip.Ticks, UsualWait.Ticks, 4 * UsualWait.Ticks));
 
     /// <summary>
     /// The value that renewals write to the holder key. The key is never created with this value, so a delayed request
@@ -196,6 +204,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
     private void Confirm(long revision, long sent)
     {
         _revision = revision;
+        RoundTrip = Time.GetElapsedTime(sent);
         Volatile.Write(ref _deadline, sent + (long)(options.Validity.TotalSeconds * Time.TimestampFrequency));
     }
 }

@@ -227,8 +227,11 @@ public sealed class LockLease : IAsyncDisposable
 
     private async Task<bool> TryRenewAsync()
     {
-        // Wait for half of the remaining time, so that another node can be tried if this one hangs.
-        var maxWait = Math.Clamp(_claim.Left.Ticks / 2, MinAttemptTime.Ticks, LockClaim.MaxWait.Ticks);
+        // A renewal that is only late must not be abandoned, since the next would be just as late. So wait until there
+        // is just enough time to try another node, in case this one hangs.
+        var left = _claim.Left;
+        TimeSpan[] waits = [left - LockClaim.UsualWait, left / 2, 1.25 * _claim.RoundTrip, MinAttemptTime];
+        var maxWait = Math.Min(waits.Max().Ticks, LongestPeriod.Ticks);
         try
         {
             if (await _claim.RenewAsync(TimeSpan.FromTicks(maxWait), _ended.Token).ConfigureAwait(false))

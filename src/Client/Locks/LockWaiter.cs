@@ -83,7 +83,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         {
             Dispose();
             if (lease is null)
-                await KeySignal.EndOfAsync(GiveUpAsync(), LockClaim.MaxWait, _time, CancellationToken.None)
+                await KeySignal.EndOfAsync(GiveUpAsync(), LockClaim.UsualWait, _time, CancellationToken.None)
                     .ConfigureAwait(false);
         }
     }
@@ -196,9 +196,12 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     private async Task<WriteResult.Committed> SetAsync(string key, TimeSpan life, CancellationToken stop)
     {
-        var change = new WriteOptions { TimeToLive = life, Deadline = LockClaim.MaxWait };
+        var change = new WriteOptions { TimeToLive = life, Deadline = _claim.MaxWait };
+        var sent = _time.GetTimestamp();
         var writing = client.TrySetAsync(key, Value.FromText(options.Value), change, CancellationToken.None);
-        return (await WriteAsync(writing, stop).ConfigureAwait(false)).OrThrow(key);
+        var result = await WriteAsync(writing, stop).ConfigureAwait(false);
+        _claim.RoundTrip = _time.GetElapsedTime(sent);
+        return result.OrThrow(key);
     }
 
     private Task<T> WriteAsync<T>(Task<T> writing, CancellationToken stop)
@@ -209,7 +212,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
 
     private async Task<bool> HasLeftAsync(string place, CancellationToken stop) =>
         _news.HasFlag(KeySignal.News.Removed)
-        || (await client.TryGetAsync(place, new() { Deadline = LockClaim.MaxWait }, stop).ConfigureAwait(false))
+        || (await client.TryGetAsync(place, new() { Deadline = _claim.MaxWait }, stop).ConfigureAwait(false))
             .OrThrow() is null;
 
     /// <returns>The key of the previous waiter, or the holder key if there is none.</returns>
@@ -248,7 +251,7 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
         if (_place is null) return;
         try
         {
-            var change = new WriteOptions { Deadline = LockClaim.MaxWait };
+            var change = new WriteOptions { Deadline = _claim.MaxWait };
             // The second request goes to another node.
             if (await client.TryDeleteAsync(_place, change).ConfigureAwait(false)
                 is WriteResult.Unknown or WriteResult.NotApplied)

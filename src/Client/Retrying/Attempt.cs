@@ -9,6 +9,22 @@ internal abstract record Attempt<TReply>
 
     public FailureCause Cause { get; init; }
 
+    /// <summary>Why the attempt did not end its operation; null if it was answered.</summary>
+    public string? Failure => this switch
+    {
+        Refused refused => refused.Reason,
+        Busy busy => busy.Reason,
+        Lost lost => lost.Reason,
+        _ => null,
+    };
+
+    /// <summary>The size of the values in the answer.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>The node answered that it did nothing, and that a retry may succeed.</summary>
+    public static Attempt<TReply> NotServed(string reason, bool isOverloaded) =>
+        new Busy(reason, null) { Cause = isOverloaded ? FailureCause.Overloaded : FailureCause.Other };
+
     /// <summary>The node gave a final answer, so the operation is not retried.</summary>
     /// <param name="Succeeded">
     /// False for a refusal, which concerns only this attempt: the outcome of earlier attempts stays open.
@@ -59,6 +75,9 @@ internal enum FailureCause
     /// <summary>The node answered that it cannot serve.</summary>
     NotServing,
 
+    /// <summary>The node answered that it has too much work. It is healthy, and the others are just as busy.</summary>
+    Overloaded,
+
     /// <summary>Something answered that is not a node.</summary>
     ForeignServer,
 
@@ -96,6 +115,23 @@ internal enum TargetHealth
 internal readonly record struct Operation(string Name, Repetition Repetition, TimeSpan? Deadline = null)
 {
     public bool IsChange => Repetition != Repetition.Read;
+
+    /// <summary>The size of the values that each attempt sends.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>Whether the operation must not wait behind ordinary calls (<see cref="UrgentKeys"/>).</summary>
+    public bool IsUrgent { get; init; }
+
+    public static Operation Get(string key, TimeSpan? deadline) =>
+        new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key) };
+
+    /// <summary>Describes a change of one key that has an idempotency key.</summary>
+    public static Operation Change(string name, string key, Change change, TimeSpan? deadline) =>
+        new(name, OfChange(change.Condition), deadline)
+        {
+            Bytes = change.Value?.Bytes.Length ?? 0,
+            IsUrgent = UrgentKeys.IsUrgent(key, creates: change.Condition.Kind == ConditionKind.Absent),
+        };
 
     /// <summary>Returns how safely a change with this condition and an idempotency key can be retried.</summary>
     public static Repetition OfChange(Condition condition) =>

@@ -10,6 +10,9 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
 
     public long Start { get; } = start;
 
+    /// <inheritdoc cref="Operation.Bytes"/>
+    public long Bytes => operation.Bytes;
+
     public TimeSpan Deadline { get; } = operation.Deadline ?? policy.Deadline;
 
     /// <summary>Whether at least one attempt has ended.</summary>
@@ -17,6 +20,12 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
 
     /// <summary>Whether no attempt has reached a node so far.</summary>
     public bool OnlyRefused { get; private set; } = true;
+
+    /// <summary>Whether this is a change whose outcome stays unknown unless a retry is answered.</summary>
+    public bool IsInDoubt => _lost is not null;
+
+    /// <summary>Whether a node has refused an attempt for overload.</summary>
+    public bool MetOverload { get; private set; }
 
     /// <summary>The longest Retry-After of this round.</summary>
     public TimeSpan RetryAfter { get; private set; }
@@ -33,6 +42,13 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     public void NoteDuration(string target, TimeSpan took)
     {
         if (took > Slowest.GetValueOrDefault(target)) Slowest[target] = took;
+    }
+
+    /// <summary>Records that the operation waited for its turn at a target, and was not sent there.</summary>
+    public void NoteUnsent(string target, string reason)
+    {
+        OnlyRefused = false;
+        Reasons.TryAdd(target, reason);
     }
 
     /// <summary>Whether the deadline might cut off another attempt, and so turn "not applied" into "unknown".</summary>
@@ -66,6 +82,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 return null;
             case Attempt<TReply>.Busy busy:
                 OnlyRefused = false;
+                MetOverload |= busy.Cause == FailureCause.Overloaded;
                 Reasons[target] = busy.Reason;
                 WaitFor(busy.RetryAfter);
                 return null;

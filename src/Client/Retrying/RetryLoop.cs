@@ -3,12 +3,17 @@ using System.Collections.Concurrent;
 namespace OrleansKv.Client.Retrying;
 
 /// <summary>
-/// Runs an operation to its end: tries the next node, pauses, retries after a lost answer, and reports an unknown
-/// outcome as unknown.
+/// Runs an operation to its end: waits for its turn, tries the next node, pauses, retries after a lost answer, and
+/// reports an unknown outcome as unknown.
 /// </summary>
 internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, Random random)
     where TTarget : notnull
 {
+    /// <summary>The most windows that are kept. In containers, addresses keep changing.</summary>
+    private const int MaxWindows = 512;
+
+    private const string Unsent = "the call was not sent, because too many other calls of this client were waiting";
+
     /// <summary>
     /// The least time before the deadline at which a retry still starts. With less, it would time out while connecting,
     /// and it would be unknown whether it was sent.
@@ -16,6 +21,12 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
 
     private readonly SuspectedTargets<TTarget> _suspected = new(time);
+
+    /// <summary>Each target has its own windows, so that one that hangs cannot hold up the calls to others.</summary>
+    private readonly ConcurrentDictionary<(TTarget Target, bool IsUrgent), SendWindow> _windows = new();
+
+    /// <summary>The most attempts in flight at one target. Over HTTP, each needs a connection.</summary>
+    public int MaxInFlight { get; init; } = 256;
 
     /// <summary>The transport's name in spans and metrics, "http" or "orleans"; null turns telemetry off.</summary>
     public string? Transport { get; init; }
@@ -80,25 +91,45 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         var run = new OperationState<TReply>(operation, policy, time.GetTimestamp());
         for (var round = 0; ; round++)
         {
+            var isOverloaded = false;
             foreach (var target in InOrder(targets))
             {
+                // The nodes share their work, so asking the next one immediately would only add to it.
+                if (isOverloaded && await PauseAsync(run, round, null, cancellation).ConfigureAwait(false) is { } late)
+                    return late;
+                isOverloaded = false;
                 var name = target.ToString()!;
-                var began = time.GetTimestamp();
-                var left = run.Deadline - time.GetElapsedTime(run.Start, began);
+                var left = LeftOf(run);
                 if (left < (run.IsBegun ? MinAttemptTime : TimeSpan.Zero)) return run.GiveUp(outOfTime: true);
                 if (run.IsTooLateFor(name, left)) continue;
+                var window = WindowOf(target, operation.IsUrgent);
+                var places = window.TryEnter(operation.Bytes);
+                if (places == 0)
+                {
+                    (places, left) = await WaitAsync(run, window, target, targets, cancellation).ConfigureAwait(false);
+                    if (left == TimeSpan.Zero) return run.GiveUp(outOfTime: true);
+                    if (places == 0) continue;
+                }
                 var maxWait = left < policy.AttemptTimeout ? left : policy.AttemptTimeout;
+                var began = time.GetTimestamp();
+                Attempt<TReply>? end = null;
                 try
                 {
-                    var end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
-                    Note(operation, targets, target, end);
-                    if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
-                    run.NoteDuration(name, time.GetElapsedTime(began));
+                    end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
+                    // A node that was only overloaded has not failed, so the client stays there.
+                    Note(operation, run.MetOverload ? [target] : targets, target, end);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
                     return unknown;
                 }
+                finally
+                {
+                    window.Leave(places, end, time.GetElapsedTime(began), run.Deadline);
+                }
+                if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
+                run.NoteDuration(name, time.GetElapsedTime(began));
+                isOverloaded = end.Cause == FailureCause.Overloaded && !operation.IsUrgent;
             }
             // Skip the pause if a new target was discovered: the failures of this round say nothing about it.
             var found = Found?.Invoke();
@@ -108,14 +139,50 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         }
     }
 
+    /// <summary>Waits for room in the full window of a target.</summary>
+    /// <returns>
+    /// The places for the attempt, or 0 if it is not made; and the time that is left, or zero if that is too little.
+    /// </returns>
+    private async Task<(int Places, TimeSpan Left)> WaitAsync<TReply>(
+        OperationState<TReply> run, SendWindow window, TTarget target, IReadOnlyList<TTarget> targets,
+        CancellationToken cancellation)
+    {
+        var healthBefore = HealthOf(target);
+        var reserve = run.IsInDoubt ? MinAttemptTime : RetryPolicy.ReserveOf(run.Deadline);
+        var places = await window.WaitAsync(run.Bytes, LeftOf(run), reserve, run.IsInDoubt, cancellation)
+            .ConfigureAwait(false);
+
+        // A busy process may resume the call long after it got its turn.
+        var left = LeftOf(run);
+        var isInTime = places > 0 && left >= reserve && !cancellation.IsCancellationRequested;
+
+        // The turn may have come only because the attempts ahead have failed.
+        var health = HealthOf(target);
+        var hasFailed = health > healthBefore && targets.Min(HealthOf) < health;
+        if (isInTime && !hasFailed) return (places, left);
+        if (places > 0) window.Return(places);
+        cancellation.ThrowIfCancellationRequested();
+        run.NoteUnsent(target.ToString()!, window.LastFailure is { } why ? $"{Unsent} ({why.TrimEnd('.')})" : Unsent);
+        return (0, isInTime ? left : TimeSpan.Zero);
+    }
+
+    private TimeSpan LeftOf<TReply>(OperationState<TReply> run) => run.Deadline - time.GetElapsedTime(run.Start);
+
+    private SendWindow WindowOf(TTarget target, bool isUrgent)
+    {
+        if (_windows.TryGetValue((target, isUrgent), out var window)) return window;
+        if (_windows.Count >= MaxWindows) _windows.Clear();
+        return _windows.GetOrAdd((target, isUrgent), new SendWindow(MaxInFlight, time));
+    }
+
     private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>
-        Health is null || targets.Count == 1 ? _suspected.Order(targets) : HealthiestFirst(targets, Health);
+        Health is null || targets.Count == 1 ? _suspected.Order(targets) : HealthiestFirst(targets);
 
     /// <summary>
     /// Yields the targets, healthiest first. Health is checked again before each, because waiting for one node may
     /// reveal that others hang.
     /// </summary>
-    private IEnumerable<TTarget> HealthiestFirst(IReadOnlyList<TTarget> targets, Func<TTarget, TargetHealth> health)
+    private IEnumerable<TTarget> HealthiestFirst(IReadOnlyList<TTarget> targets)
     {
         while (targets.Count > 0)
         {
@@ -123,35 +190,25 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             yield return next;
             targets = [.. targets.Except([next])];
         }
+    }
 
-        TargetHealth HealthOf(TTarget target)
-        {
-            var known = health(target);
-            return known < TargetHealth.Suspected && _suspected.IsSuspect(target) ? TargetHealth.Suspected : known;
-        }
+    private TargetHealth HealthOf(TTarget target)
+    {
+        var known = Health?.Invoke(target) ?? TargetHealth.Good;
+        return known < TargetHealth.Suspected && _suspected.IsSuspect(target) ? TargetHealth.Suspected : known;
     }
 
     private void Note<TReply>(
         Operation operation, IReadOnlyList<TTarget> targets, TTarget target, Attempt<TReply> attempt)
     {
-        switch (attempt)
+        if (attempt.Failure is { } reason)
         {
-            case Attempt<TReply>.Answered:
-                _suspected.Clear(target);
-                Answered?.Invoke(targets, target);
-                break;
-            case Attempt<TReply>.Refused refused:
-                _suspected.Add(target);
-                Failed?.Invoke(operation.Name, target, refused.Reason, refused.Cause);
-                break;
-            case Attempt<TReply>.Lost lost:
-                _suspected.Add(target);
-                Failed?.Invoke(operation.Name, target, lost.Reason, lost.Cause);
-                break;
-            case Attempt<TReply>.Busy busy:
-                Failed?.Invoke(operation.Name, target, busy.Reason, busy.Cause);
-                break;
+            if (attempt is not Attempt<TReply>.Busy) _suspected.Add(target);
+            Failed?.Invoke(operation.Name, target, reason, attempt.Cause);
+            return;
         }
+        _suspected.Clear(target);
+        Answered?.Invoke(targets, target);
     }
 
     /// <summary>Backs off before the next round of attempts.</summary>

@@ -7,7 +7,10 @@ internal static class TransactionAttempts
     {
         public Operation AsOperation() => new(
             PreparedTransaction.Name, transaction.IdempotencyKey is null ? Repetition.Read : Repetition.InWindow,
-            transaction.Deadline);
+            transaction.Deadline)
+        {
+            Bytes = transaction.Then.Concat(transaction.Else).Sum(step => step.Change?.Value?.Bytes.Length ?? 0L),
+        };
 
         public TransactionResult EndOf(RetryResult<TransactionResult> ended) =>
             ended is RetryResult<TransactionResult>.Answered(var answer, var lost)

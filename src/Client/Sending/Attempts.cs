@@ -18,8 +18,8 @@ internal sealed class Attempts : IDisposable
 
     private static readonly TimeSpan ProxyPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often a pending request checks whether its node is known to be down.</summary>
-    public static readonly TimeSpan SilenceCheck = TimeSpan.FromMilliseconds(300);
+    /// <summary>How long a request may be unanswered before the client checks whether its node is down.</summary>
+    public static readonly TimeSpan UsualTime = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly string NoConnection = $"no connection within {ConnectTimeout.TotalSeconds} s";
@@ -41,6 +41,7 @@ internal sealed class Attempts : IDisposable
     public Attempts(TimeProvider time, HttpMessageHandler? handler = null, Access? access = null)
     {
         (_time, _access, _isOwnHandler) = (time, access ?? Access.None, handler is null);
+        OverdueCalls = new(time);
         handler ??= NewHandler(_access);
         if (_access.TokenFile is { } file) handler = new TokenFileHandler(handler, file, time, _access.Warn);
         _http = new(handler, disposeHandler: _isOwnHandler);
@@ -50,7 +51,12 @@ internal sealed class Attempts : IDisposable
     /// <param name="isConnecting">
     /// Whether the attempt is still connecting, and the connect timeout would leave time for another attempt.
     /// </param>
-    public delegate bool LossCheck(Server server, bool isConnecting);
+    public delegate bool LossCheck(Server server, TimeSpan overdue, bool isConnecting);
+
+    public OverdueCalls OverdueCalls { get; }
+
+    /// <summary>How long the first answer took; zero until there is one.</summary>
+    public TimeSpan FirstRoundTrip { get; private set; }
 
     public TimeProvider Time => _time;
 
@@ -63,6 +69,7 @@ internal sealed class Attempts : IDisposable
         var start = _time.GetTimestamp();
         var (reply, failure) = await SendAsync(server, request, maxWait, cancellation, isLost).ConfigureAwait(false);
         if (reply is null) return failure!;
+        if (FirstRoundTrip == TimeSpan.Zero) FirstRoundTrip = _time.GetElapsedTime(start);
         if (AnswerOrigin.Has(request, reply)) return Classify(reply);
         if (ProxyLimit.RefusalIn(request, reply) is { } refusal) return Classify(refusal);
         var left = maxWait - _time.GetElapsedTime(start);
@@ -115,8 +122,9 @@ internal sealed class Attempts : IDisposable
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         using var message = ToMessage(server, request);
         var canAwaitConnection = maxWait >= 2 * ConnectTimeout;
-        using var check = isLost is null ? null : linked.CancelWhen(
-            () => isLost(server, canAwaitConnection && _connecting.TryGetValue(message, out _)), SilenceCheck, _time);
+        using var check = isLost is null ? null : OverdueCalls.Watch(
+            UsualTime, late => isLost(server, late, canAwaitConnection && _connecting.TryGetValue(message, out _)),
+            linked);
         var address = message.RequestUri;
         try
         {
@@ -153,11 +161,15 @@ internal sealed class Attempts : IDisposable
     {
         503 or 429 => new Attempt<KvReply>.Busy(ProblemText.Describe(reply), reply.RetryAfter)
         {
-            Cause = FailureCause.NotServing,
+            Cause = ProblemText.TypeOf(reply.Body) == "overloaded" ? FailureCause.Overloaded : FailureCause.NotServing,
             Reply = reply,
         },
         504 => new Attempt<KvReply>.Lost(ProblemText.Describe(reply)) { Received = reply.Received },
-        _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded) { FailedCondition = reply.Status is 404 or 412 },
+        _ => new Attempt<KvReply>.Answered(reply, reply.Succeeded)
+        {
+            FailedCondition = reply.Status is 404 or 412,
+            Bytes = reply.Body.Length,
+        },
     };
 
     /// <summary>

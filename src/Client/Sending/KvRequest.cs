@@ -41,6 +41,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>Whether the response body is the stored bytes, without a JSON envelope.</summary>
     public bool IsRaw { get; init; }
 
+    /// <inheritdoc cref="Operation.IsUrgent"/>
+    public bool IsUrgent { get; init; }
+
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 

@@ -25,7 +25,11 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// </summary>
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(200);
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    /// <summary>How long to wait for a status while answers are quick.</summary>
+    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest that a slow first call postpones the first status.</summary>
+    private static readonly TimeSpan MaxFirstDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// How long to wait for one server's status before also asking the next, so that the timeouts of hung nodes do not
@@ -51,15 +55,27 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     private long? _began;
     private volatile bool _isDisposed;
 
+    /// <summary>
+    /// How long the last answer took, up to <see cref="UsualWait"/>. All waits and pauses stretch with it. Otherwise
+    /// thousands of clients would ask more often, and on new connections, just when the nodes are busiest.
+    /// </summary>
+    private TimeSpan RoundTrip { get; set => field = value < UsualWait ? value : UsualWait; }
+
     public KnownNodes View => _view;
+
+    private TimeSpan MaxWait => Longer(UsualWait, 5 * RoundTrip);
 
     /// <summary>Whether a status comes from a formed cluster: it has a cluster id, and names all its nodes.</summary>
     public static bool IsComplete([NotNullWhen(true)] ClusterStatus? status) =>
         status is { ClusterId: not null, Nodes: { } nodes } && nodes.All(node => node?.Node is not null);
 
     /// <summary>Asks for the status periodically from now on.</summary>
-    /// <returns>False if polling has already started, or the directory is disposed.</returns>
-    public bool Start()
+    /// <param name="firstCall">How long the client's first call took.</param>
+    /// <returns>
+    /// Whether the first status should be fetched now. False if polling has already started, the directory is disposed,
+    /// or the nodes seem busy with the first calls of other clients.
+    /// </returns>
+    public bool Start(TimeSpan firstCall = default)
     {
         if (_timer is not null) return false;
         lock (_gate)
@@ -67,8 +83,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             if (_timer is not null || _isDisposed) return false;
             // The timer holds a weak reference, so that a client that is never disposed can still be collected.
             var self = new WeakReference<NodeDirectory>(this);
-            _timer = Tick(self, _time);
-            return true;
+            var isBusy = firstCall >= UsualWait;
+            if (isBusy) RoundTrip = firstCall;
+            _timer = Tick(self, Longer(Period, 2 * firstCall < MaxFirstDelay ? 2 * firstCall : MaxFirstDelay), _time);
+            return !isBusy;
         }
     }
 
@@ -113,22 +131,29 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// <summary>Starts fetching the cluster status, unless a refresh is running or has just begun.</summary>
     /// <param name="doubted">A server that may be down, and is therefore asked last.</param>
     /// <returns>The refresh in progress, or the one that has just ended. It does not fail.</returns>
-    public Task RefreshAsync(Server? doubted = null)
-    {
-        lock (_gate)
-        {
-            _doubted = doubted ?? _doubted;
-            if (_isDisposed || !_refresh.IsCompleted || (_began is { } last && _time.GetElapsedTime(last) < MinPause))
-                return _refresh;
-            _began = _time.GetTimestamp();
-            using (ExecutionContext.SuppressFlow()) return _refresh = Task.Run(AskInTurnAsync);
-        }
-    }
+    public Task RefreshAsync(Server? doubted = null) => RefreshAsync(doubted, Longer(MinPause, RoundTrip));
 
     public void Dispose()
     {
         lock (_gate) _isDisposed = true;
         _timer?.Dispose();
+    }
+
+    private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;
+
+    private Task PollAsync() => RefreshAsync(doubted: null, Longer(MinPause, 10 * RoundTrip));
+
+    /// <param name="pause">The least time since the start of the last refresh.</param>
+    private Task RefreshAsync(Server? doubted, TimeSpan pause)
+    {
+        lock (_gate)
+        {
+            _doubted = doubted ?? _doubted;
+            if (_isDisposed || !_refresh.IsCompleted || (_began is { } last && _time.GetElapsedTime(last) < pause))
+                return _refresh;
+            _began = _time.GetTimestamp();
+            using (ExecutionContext.SuppressFlow()) return _refresh = Task.Run(AskInTurnAsync);
+        }
     }
 
     /// <summary>Whether two hosts have an IP address in common.</summary>
@@ -139,34 +164,39 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         return found[0].Intersect(found[1]).Any();
     }
 
-    private static ITimer Tick(WeakReference<NodeDirectory> target, TimeProvider time)
+    private static ITimer Tick(WeakReference<NodeDirectory> target, TimeSpan first, TimeProvider time)
     {
         ITimer? timer = null;
         using (ExecutionContext.SuppressFlow())
             return timer = time.CreateTimer(
                 _ =>
                 {
-                    if (target.TryGetTarget(out var directory)) _ = directory.RefreshAsync();
+                    if (target.TryGetTarget(out var directory)) _ = directory.PollAsync();
                     else timer?.Dispose();
-                }, null, Period, Period);
+                }, null, first, Period);
     }
 
     private async Task AskInTurnAsync()
     {
+        var start = _time.GetTimestamp();
+        var isAnswered = false;
         var sources = Sources();
         var answers = Staggered.RunAsync(
             sources, async server => (server, await AskAsync(server).ConfigureAwait(false)), HeadStartOf, _time);
         await foreach (var answer in answers.ConfigureAwait(false))
         {
             if (await answer.ConfigureAwait(false) is not (var server, { } status)) continue;
+            isAnswered = true;
             var isNode = await IsAddressOfAsync(server, status).ConfigureAwait(false);
             lock (_gate)
                 if (Take(server, status, isNode))
                     return;
         }
+        if (!isAnswered) RoundTrip = _time.GetElapsedTime(start);
 
         // The given addresses may be those of a balancer, which is not bypassed before its time is up.
-        TimeSpan HeadStartOf(int source) => !_areGivenNodes && source == given.Count - 1 ? MaxWait : HeadStart;
+        TimeSpan HeadStartOf(int source) =>
+            !_areGivenNodes && source == given.Count - 1 ? MaxWait : Longer(HeadStart, 3 * RoundTrip);
     }
 
     /// <summary>
@@ -193,8 +223,10 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
         try
         {
             if (_isDisposed) return null;
+            var start = _time.GetTimestamp();
             var attempt = await attempts.TryAsync(server, StatusRequest, MaxWait, CancellationToken.None)
                 .ConfigureAwait(false);
+            if (attempt is Attempt<KvReply>.Answered) RoundTrip = _time.GetElapsedTime(start);
             return attempt is Attempt<KvReply>.Answered({ Succeeded: true } reply, _)
                 && JsonSerializer.Deserialize(reply.Body.Span, StatusJson.Default.ClusterStatus) is var status
                 && IsComplete(status)

@@ -30,23 +30,36 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
         probes?.Refresh(servers);
         var age = new RepeatAge(attempts.Time);
         Attempts.LossCheck? givesUp = isSentOnce || probes is null ? null : GivesUp;
-        var ending = await loop.RunAsync<KvReply>(
-            new(name, request.Repetition, deadline), servers,
-            (server, maxWait, stop) => request.Repetition == Repetition.Read
-                ? attempts.TryAsync(server, request, maxWait, stop, givesUp)
-                : age.TryAsync(since => attempts.TryAsync(
-                    server, request with { Age = since, Received = age.Received }, maxWait, stop, givesUp)),
-            cancellation, later).ConfigureAwait(false);
+        var operation = new Operation(name, request.Repetition, deadline)
+        {
+            Bytes = request.Body?.Length ?? 0,
+            IsUrgent = request.IsUrgent,
+        };
+        var ending = await loop.RunAsync<KvReply>(operation, servers, TryAsync, cancellation, later)
+            .ConfigureAwait(false);
         return ending is RetryResult<KvReply>.Answered(var reply, { } lost)
             ? new RetryResult<KvReply>.Answered(reply with { Lost = lost })
             : ending;
 
         IReadOnlyList<Server> CurrentServers() => later?.Invoke() ?? servers;
 
-        bool GivesUp(Server server, bool isConnecting)
+        async Task<Attempt<KvReply>> TryAsync(Server server, TimeSpan maxWait, CancellationToken stop)
         {
+            var trying = request.Repetition == Repetition.Read
+                ? attempts.TryAsync(server, request, maxWait, stop, givesUp)
+                : age.TryAsync(since => attempts.TryAsync(
+                    server, request with { Age = since, Received = age.Received }, maxWait, stop, givesUp));
+            var end = await trying.ConfigureAwait(false);
+            if (end is Attempt<KvReply>.Answered or { Cause: FailureCause.Overloaded }) probes?.Health.Heard(server);
+            return end;
+        }
+
+        bool GivesUp(Server server, TimeSpan overdue, bool isConnecting)
+        {
+            // A node that answers other calls is only busy. Sending this call elsewhere would double its work.
+            if (probes!.Health.WasHeardLately(server)) return false;
             if (isLost?.Invoke(server) == true) return true;
-            if (CurrentServers() is not [_, _, ..] all || !probes!.IsLost(server, all)) return false;
+            if (CurrentServers() is not [_, _, ..] all || !probes.IsLost(server, all, overdue)) return false;
             // A failed connection proves that a change was not sent. An abandoned change counts as possibly applied,
             // so a failed condition at the next node would become an unknown outcome.
             if (isConnecting && request.Repetition != Repetition.Read) return false;

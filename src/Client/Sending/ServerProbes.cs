@@ -1,32 +1,23 @@
+using System.Collections.Concurrent;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Finds the servers that a client should avoid, by asking for their status. A server is <i>slow</i> if the cluster
-/// says so, and <i>silent</i> if it leaves its probe unanswered long after another server has answered.
+/// Finds the servers that an HTTP client should avoid, by asking for their status. A server is <i>slow</i> if the
+/// cluster says so; <see cref="NodeHealth{TNode}"/> decides whether it is <i>silent</i>.
 /// </summary>
-/// <remarks>
-/// The servers are probed in parallel, so any number of nodes that hang cost a single wait. If none answers, none is
-/// silent: the client itself may be cut off. A probe only reads, and goes only to servers that the caller may use.
-/// </remarks>
-internal sealed class ServerProbes(Attempts attempts)
+/// <remarks>A probe only reads, and goes only to servers that the caller may use.</remarks>
+internal sealed class ServerProbes
 {
-    /// <summary>
-    /// The most servers to track before all probe results are discarded. In containers, addresses keep changing.
-    /// </summary>
+    /// <summary>The most names of nodes to keep. In containers, addresses keep changing.</summary>
     private const int MaxServers = 256;
 
-    /// <summary>How long one server is probed alone before the others are probed as well.</summary>
-    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
-
-    /// <summary>
-    /// How long a probe may stay unanswered after another server has answered, before its server counts as silent.
-    /// </summary>
+    /// <summary>How long a probe may stay unanswered after another server has answered.</summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>The shortest pause between two probes of a server, however many calls wait for it.</summary>
-    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(500);
+    /// <summary>How long a first request waits for <see cref="SearchServers"/> if its best server is slow.</summary>
+    private static readonly TimeSpan SearchTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How often an active client checks again which servers are slow or silent.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
@@ -40,12 +31,25 @@ internal sealed class ServerProbes(Attempts attempts)
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
     private static readonly KvRequest StatusRequest = new(HttpMethod.Get, "/_/cluster");
 
-    private readonly TimeProvider _time = attempts.Time;
+    private readonly Attempts _attempts;
+    private readonly TimeProvider _time;
 
-    /// <summary>The state of each server, by address. Also the lock for all fields.</summary>
-    private readonly Dictionary<string, ProbeState> _states = [];
-    private IReadOnlyList<SlowNode> _slowNodes = [];
-    private long _refreshedAt = attempts.Time.GetTimestamp();
+    /// <summary>The node that last answered at each address.</summary>
+    private readonly ConcurrentDictionary<string, string?> _nodeAt = new();
+    private volatile IReadOnlyList<SlowNode> _slowNodes = [];
+    private long _refreshedAt;
+
+    public ServerProbes(Attempts attempts)
+    {
+        _attempts = attempts;
+        _time = attempts.Time;
+        _refreshedAt = _time.GetTimestamp();
+        Health = new(ProbeAsync, MaxLag, _time);
+    }
+
+    public NodeHealth<Server> Health { get; }
+
+    public OverdueCalls OverdueCalls => _attempts.OverdueCalls;
 
     /// <summary>
     /// Whether the client polls the cluster status elsewhere and passes it to <see cref="Note"/>, so that this class
@@ -61,51 +65,41 @@ internal sealed class ServerProbes(Attempts attempts)
     /// <summary>Updates the list of slow nodes from a status that a server has sent.</summary>
     public void Note(Server source, StatusDigest status)
     {
-        lock (_states)
-        {
-            StateOf(source).Node = status.Node;
-            // A node without a majority cannot judge the others.
-            if (status.IsReady) _slowNodes = status.SlowNodes;
-        }
+        if (_nodeAt.Count >= MaxServers) _nodeAt.Clear();
+        _nodeAt[source.Address] = status.Node;
+        // A node without a majority cannot judge the others.
+        if (status.IsReady) _slowNodes = status.SlowNodes;
     }
 
     /// <returns>The cluster's reason; null if the server is not slow.</returns>
     public string? WhySlow(Server server)
     {
-        lock (_states)
-        {
-            for (var i = 0; i < _slowNodes.Count; i++)
-                if (_slowNodes[i].IsAt(server) || _slowNodes[i].Node == StateOf(server).Node)
-                    return _slowNodes[i].Reason;
-            return null;
-        }
+        var slowNodes = _slowNodes;
+        for (var i = 0; i < slowNodes.Count; i++)
+            if (slowNodes[i].IsAt(server) || slowNodes[i].Node == _nodeAt.GetValueOrDefault(server.Address))
+                return slowNodes[i].Reason;
+        return null;
     }
 
     public TargetHealth HealthOf(Server server)
     {
-        lock (_states)
-        {
-            if (AgeOf(StateOf(server).OvertakenAt) >= MaxLag) return TargetHealth.Silent;
-            return WhySlow(server) is null ? TargetHealth.Good : TargetHealth.Slow;
-        }
+        if (Health.IsSilent(server)) return TargetHealth.Silent;
+        return WhySlow(server) is null ? TargetHealth.Good : TargetHealth.Slow;
     }
 
     /// <summary>Whether the server has recently answered that it serves. Probes it in the background.</summary>
     public bool IsServing(Server server)
     {
-        lock (_states)
-        {
-            var state = Probe(server, Period);
-            return state is { IsServing: true, OvertakenAt: null } && AgeOf(state.EndedAt) < ResultLife;
-        }
+        _ = Health.ProbeAsync(server, Period);
+        return RecentProbeOf(server)?.Result == ProbeResult.Serves && !Health.IsOvertaken(server);
     }
 
-    /// <summary>Probes a server that has not answered a request yet. Called repeatedly while that lasts.</summary>
+    /// <summary>Probes a server whose answer is overdue. Called repeatedly while that lasts.</summary>
     /// <returns>Whether to give up on the server: it is silent, and another one serves.</returns>
-    public bool IsLost(Server server, IReadOnlyList<Server> servers)
+    public bool IsLost(Server server, IReadOnlyList<Server> servers, TimeSpan overdue)
     {
-        Compare(server, servers);
-        return HealthOf(server) == TargetHealth.Silent && servers.Any(IsServing);
+        Compare(server, servers, overdue);
+        return Health.IsSilent(server) && servers.Any(IsServing);
     }
 
     /// <summary>
@@ -114,18 +108,12 @@ internal sealed class ServerProbes(Attempts attempts)
     /// </summary>
     public void Refresh(IReadOnlyList<Server> servers)
     {
-        if (servers.Count < 2 || AgeOf(Volatile.Read(ref _refreshedAt)) < Period) return;
-        lock (_states)
-        {
-            _refreshedAt = _time.GetTimestamp();
-            foreach (var server in servers)
-            {
-                // A silent server may be back, and an unidentified one may be a slow node under another name.
-                var state = StateOf(server);
-                if (state.OvertakenAt is not null || (state.Node is null && _slowNodes.Count > 0))
-                    Probe(server, MinPause);
-            }
-        }
+        if (servers.Count < 2 || _time.GetElapsedTime(Volatile.Read(ref _refreshedAt)) < Period) return;
+        Volatile.Write(ref _refreshedAt, _time.GetTimestamp());
+        // A silent server may be back, and an unidentified one may be a slow node under another name.
+        foreach (var server in servers)
+            if (Health.IsOvertaken(server) || (_slowNodes.Count > 0 && !_nodeAt.ContainsKey(server.Address)))
+                _ = Health.ProbeAsync(server);
         if (!IsGivenStatuses) Compare(FirstCandidate(servers) ?? servers[0], servers);
     }
 
@@ -141,14 +129,15 @@ internal sealed class ServerProbes(Attempts attempts)
         {
             if (FirstCandidate(servers()) is not { } first) return;
             var pause = left < CheckInterval ? left : CheckInterval;
-            if (RecentResultOf(first) is not { } age)
+            if (RecentProbeOf(first) is not var (_, age))
             {
-                await Compare(first, servers()).WaitAtMostAsync(pause, _time, cancellation).ConfigureAwait(false);
+                Compare(first, servers());
+                await Health.ProbeAsync(first).WaitAtMostAsync(pause, _time, cancellation).ConfigureAwait(false);
                 hasWaited = true;
                 continue;
             }
             // If even the best server has just turned out to be slow, the owner gets a moment to find another.
-            if (!hasWaited || SearchServers is null || WhySlow(first) is null || age >= MinPause) return;
+            if (!hasWaited || SearchServers is null || WhySlow(first) is null || age >= SearchTime) return;
             SearchServers();
             await Task.Delay(pause, _time, cancellation).ConfigureAwait(false);
         }
@@ -157,113 +146,43 @@ internal sealed class ServerProbes(Attempts attempts)
     /// <returns>The best server that has not just failed a probe; null if all have.</returns>
     private Server? FirstCandidate(IReadOnlyList<Server> servers)
     {
-        lock (_states)
+        Server? best = null;
+        foreach (var server in servers)
         {
-            Server? best = null;
-            foreach (var server in servers)
-            {
-                var hasFailed = RecentResultOf(server) is not null && !StateOf(server).IsServing;
-                if (!hasFailed && (best is null || HealthOf(server) < HealthOf(best))) best = server;
-            }
-            return best;
+            var hasFailed = RecentProbeOf(server) is { Result: not ProbeResult.Serves };
+            if (!hasFailed && (best is null || HealthOf(server) < HealthOf(best))) best = server;
         }
+        return best;
     }
 
-    /// <returns>The age of the result of the last probe; null if there is none that can be trusted.</returns>
-    private TimeSpan? RecentResultOf(Server server)
+    /// <returns>The last probe; null if there is none that can still be trusted.</returns>
+    private (ProbeResult Result, TimeSpan Age)? RecentProbeOf(Server server) =>
+        Health.LastProbeOf(server) is { } last && last.Age < ResultLife ? last : null;
+
+    private void Compare(Server server, IReadOnlyList<Server> servers, TimeSpan overdue = default)
     {
-        lock (_states) return AgeOf(StateOf(server).EndedAt) is { } age && age < ResultLife ? age : null;
+        if (Health.Compare(server, servers, overdue)) SearchServers?.Invoke();
     }
 
-    /// <summary>Probes a server, and all others once its answer is late.</summary>
-    /// <returns>The probe of that server.</returns>
-    private Task Compare(Server server, IReadOnlyList<Server> servers)
-    {
-        Task probe;
-        lock (_states)
-        {
-            var state = Probe(server, MinPause);
-            probe = state.Probe;
-            var isLate = AgeOf(state.UnansweredSince) >= HeadStart;
-            if (!isLate) return probe;
-            foreach (var other in servers) Probe(other, MinPause);
-        }
-        SearchServers?.Invoke();
-        return probe;
-    }
-
-    /// <summary>Starts a probe, unless one is running or has ended within the pause.</summary>
-    private ProbeState Probe(Server server, TimeSpan pause)
-    {
-        var state = StateOf(server);
-        if (!state.Probe.IsCompleted || AgeOf(state.EndedAt) < pause) return state;
-        state.UnansweredSince ??= _time.GetTimestamp();
-        using (ExecutionContext.SuppressFlow()) state.Probe = Task.Run(() => ProbeAsync(server, state));
-        return state;
-    }
-
-    private async Task ProbeAsync(Server server, ProbeState state)
+    private async Task<ProbeResult> ProbeAsync(Server server)
     {
         var start = _time.GetTimestamp();
-        var reply = await AskAsync(server).ConfigureAwait(false);
-        var status = reply is { Succeeded: true } ? StatusDigest.Parse(reply.Body) : null;
-        lock (_states)
-        {
-            if (status is not null) Note(server, status);
-            state.EndedAt = _time.GetTimestamp();
-            // A node that refuses to show its status will also answer a request, if only with the same refusal.
-            state.IsServing = status?.IsReady ?? reply is not null;
-            // A server that fails quickly, as with a refused connection, keeps no call waiting.
-            if (reply is not null || AgeOf(start) < MaxLag) state.UnansweredSince = state.OvertakenAt = null;
-            if (!state.IsServing) return;
-            foreach (var other in _states.Values)
-                if (other.UnansweredSince is not null)
-                    other.OvertakenAt ??= state.EndedAt;
-        }
-    }
-
-    /// <returns>Null if no node gave a final answer.</returns>
-    private async Task<KvReply?> AskAsync(Server server)
-    {
         try
         {
-            var attempt = await attempts.TryAsync(server, StatusRequest, MaxWait, CancellationToken.None)
+            var attempt = await _attempts.TryAsync(server, StatusRequest, MaxWait, CancellationToken.None)
                 .ConfigureAwait(false);
-            return (attempt as Attempt<KvReply>.Answered)?.Reply;
+            if (attempt is not Attempt<KvReply>.Answered(var reply, _))
+                return _time.GetElapsedTime(start) < MaxLag ? ProbeResult.Refuses : ProbeResult.Silent;
+
+            // A node that refuses to show its status will also answer a request, if only with the same refusal.
+            if (!reply.Succeeded) return ProbeResult.Serves;
+            var status = StatusDigest.Parse(reply.Body);
+            Note(server, status);
+            return status.IsReady ? ProbeResult.Serves : ProbeResult.Refuses;
         }
         catch (ObjectDisposedException)
         {
-            return null;
+            return ProbeResult.Refuses;
         }
-    }
-
-    private TimeSpan? AgeOf(long? timestamp) => timestamp is { } at ? _time.GetElapsedTime(at) : null;
-
-    private ProbeState StateOf(Server server)
-    {
-        if (_states.TryGetValue(server.Address, out var state)) return state;
-        if (_states.Count >= MaxServers) _states.Clear();
-        return _states[server.Address] = new();
-    }
-
-    private sealed class ProbeState
-    {
-        /// <summary>The running probe, or the last one.</summary>
-        public Task Probe { get; set; } = Task.CompletedTask;
-
-        /// <summary>The node that last answered at this address.</summary>
-        public string? Node { get; set; }
-
-        public long? EndedAt { get; set; }
-
-        public bool IsServing { get; set; }
-
-        /// <summary>When the first of the unanswered probes began; null if there is none.</summary>
-        public long? UnansweredSince { get; set; }
-
-        /// <summary>
-        /// When another server first answered while this server's probe was unanswered; null if none has.
-        /// </summary>
-        public long? OvertakenAt { get; set; }
     }
 }

@@ -28,12 +28,12 @@ internal sealed class WatchRoute(ServerProbes probes, Func<IReadOnlyList<Server>
         probes.WhySlow(server) is { } reason ? $"the node is slow, because {reason}" : "the node answers late";
 
     /// <summary>Cancels the request that opens the watch if the server turns out to be silent.</summary>
-    public ITimer GuardOpening(Server server, CancellationTokenSource request) => request.CancelWhen(
-        () => servers() is [_, _, ..] all && probes.IsLost(server, all), Attempts.SilenceCheck, time);
+    public IDisposable GuardOpening(Server server, CancellationTokenSource request) => probes.OverdueCalls.Watch(
+        Attempts.UsualTime, overdue => servers() is [_, _, ..] all && probes.IsLost(server, all, overdue), request);
 
     /// <summary>Cancels the open stream once a better server is known to serve.</summary>
-    public ITimer GuardStream(Server server, CancellationTokenSource stream) =>
-        stream.CancelWhen(() => ShouldLeave(server), CheckInterval, time);
+    public IDisposable GuardStream(Server server, CancellationTokenSource stream) =>
+        probes.OverdueCalls.Watch(CheckInterval, _ => ShouldLeave(server), stream, CheckInterval);
 
     private bool ShouldLeave(Server server)
     {

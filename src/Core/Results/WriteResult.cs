@@ -109,4 +109,7 @@ internal enum Cause
     /// This node does not own the key and has met contention, so it must forward the change to the owner (rule R110).
     /// </summary>
     AskOwner,
+
+    /// <summary>The node has more work than it can finish in time, so its client should slow down.</summary>
+    Overloaded,
 }

@@ -1,6 +1,8 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Threading.RateLimiting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OrleansKv.Engine;
 
@@ -12,6 +14,7 @@ namespace OrleansKv.Engine;
 public sealed class Admission : IDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromMinutes(1);
 
     private readonly LimitOptions _limits;
     private readonly TimeProvider _clock;
@@ -20,6 +23,8 @@ public sealed class Admission : IDisposable
     private readonly Turns<bool> _large;
     private long _bytes;
     private long _served;
+    private long _refused;
+    private long _warnedAt;
     private int _bulks;
 
     public Admission(LimitOptions limits, TimeProvider clock)
@@ -40,12 +45,18 @@ public sealed class Admission : IDisposable
     /// </summary>
     public long Served => Interlocked.Read(ref _served);
 
+    /// <summary>The number of requests so far whose clients were told that the node is overloaded.</summary>
+    public long Refused => Interlocked.Read(ref _refused);
+
+    /// <summary>Gets a warning once a minute while requests are refused.</summary>
+    public ILogger Logger { get; set; } = NullLogger.Instance;
+
     internal RequestSlots Requests { get; }
 
     internal ListingSlots Listings { get; }
 
     /// <summary>
-    /// Registers the metrics that show how much of each budget is in use. All are zero on an idle node.
+    /// Registers the metrics that show how much of each budget is in use, and how many requests were refused.
     /// </summary>
     public void Measure(Meter meter)
     {
@@ -60,6 +71,8 @@ public sealed class Admission : IDisposable
                 Of("bulks", _bulks),
             ],
             "{request}", "Requests in progress.");
+        meter.CreateObservableCounter(
+            "orleanskv.overload.refusals", () => Refused, "{request}", "Requests that were refused for overload.");
 
         static Measurement<long> Of(string budget, long used) =>
             new(used, new KeyValuePair<string, object?>("orleanskv.budget", budget));
@@ -67,19 +80,40 @@ public sealed class Admission : IDisposable
 
     public void CountServed() => Interlocked.Increment(ref _served);
 
+    /// <summary>Records that a client was told that the node is overloaded, so that the operator learns it.</summary>
+    public void CountRefused()
+    {
+        var refused = Interlocked.Increment(ref _refused);
+        var warnedAt = Volatile.Read(ref _warnedAt);
+        if (refused > 1 && _clock.GetElapsedTime(warnedAt) < WarningPeriod) return;
+        if (Interlocked.CompareExchange(ref _warnedAt, _clock.GetTimestamp(), warnedAt) == warnedAt)
+            Log.Overloaded(Logger, refused);
+    }
+
     /// <summary>Admits a request if the node has capacity for it.</summary>
     /// <param name="changeBytes">The declared body length of a write; null for a read.</param>
+    /// <param name="hasArrived">Whether the body is already in memory.</param>
     /// <returns>The reservation, to be disposed when the request ends; null if the node is at capacity.</returns>
-    public Reservation? TryEnter(long? changeBytes, ClientId client = default)
+    public Reservation? TryEnter(long? changeBytes, ClientId client = default, bool hasArrived = false)
     {
         if (!TryRequest(client)) return null;
         if (changeBytes is not { } length) return new(this, client, null);
         // A length over the limit is refused later, with another answer.
-        var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), client: client);
+        var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), hasArrived, client);
         if (place is not null) return new(this, client, place);
         EndRequest(client);
         return null;
     }
+
+    /// <summary>
+    /// Admits a request that <see cref="TryEnter"/> has refused, but that keeps a lock or a silo alive
+    /// (<see cref="UrgentKeys"/>).
+    /// </summary>
+    /// <returns>Null if the reserve for such requests is in use as well, or the body is too large for one.</returns>
+    public Reservation? TryEnterUrgent(long? changeBytes) =>
+        changeBytes is null or <= EngineLimits.SentAtATime && Requests.TryTakeUrgent()
+            ? new(this, RequestSlots.Urgent, null)
+            : null;
 
     public void Dispose() => _rates?.Dispose();
 

@@ -14,6 +14,12 @@ public static class EngineLimits
     /// </summary>
     public const int WaitingLists = 2048;
 
+    /// <summary>
+    /// How many renewals of locks and of membership an overloaded node still admits at a time. At half a second each,
+    /// that keeps about 2,000 locks with the default time to live.
+    /// </summary>
+    public const int UrgentRequests = 256;
+
     /// <summary>The size, in bytes, of the chunks in which a response is sent.</summary>
     public const int SentAtATime = 64 * 1024;
 

@@ -7,7 +7,8 @@ namespace OrleansKv.Engine;
 /// </summary>
 /// <param name="Address">The client's IP address; null if unknown.</param>
 /// <param name="Holder">The name of the client's token or certificate.</param>
-public readonly record struct ClientId(IPAddress? Address, string? Holder);
+/// <param name="Instance">Tells apart the clients that have no address: Orleans clients and embedded providers.</param>
+public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0);
 
 /// <summary>
 /// The unit of fair sharing under overload: the requests of one client that have about the same size. Size matters

@@ -6,6 +6,9 @@ namespace OrleansKv.Engine;
 /// </summary>
 internal sealed class RequestSlots(LimitOptions limits)
 {
+    /// <summary>The identity under which urgent requests are counted when they exceed the limits.</summary>
+    public static readonly ClientId Urgent = new(null, null, Instance: -1);
+
     private readonly Lock _gate = new();
     private readonly Holdings<ClientId> _clients = new();
     private int _count;
@@ -24,6 +27,17 @@ internal sealed class RequestSlots(LimitOptions limits)
             var excess = _count - limits.MaxRequests;
             if (excess >= 0 && (excess >= Reserve || _clients.Of(client) >= Few)) return false;
             Add(client, 1);
+            return true;
+        }
+    }
+
+    /// <summary>Counts a request toward the reserve of <see cref="Urgent"/> requests, if that has room.</summary>
+    public bool TryTakeUrgent()
+    {
+        lock (_gate)
+        {
+            if (_clients.Of(Urgent) >= EngineLimits.UrgentRequests) return false;
+            Add(Urgent, 1);
             return true;
         }
     }

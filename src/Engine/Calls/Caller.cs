@@ -16,8 +16,11 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
     /// <summary>The client's IP address; null if unknown.</summary>
     public IPAddress? Address { get; init; }
 
+    /// <summary>See <see cref="ClientId.Instance"/>.</summary>
+    public int Instance { get; init; }
+
     /// <summary>The identity under which the call is counted when capacity is divided among clients.</summary>
-    public ClientId Client => new(Address, Grant.Holder);
+    public ClientId Client => new(Address, Grant.Holder, Instance);
 
     /// <summary>
     /// The resources reserved for the request; null unless its interface has admitted the request as a whole.

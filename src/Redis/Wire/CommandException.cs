@@ -30,6 +30,8 @@ internal enum ErrorKind : byte
 /// <param name="message">The reply, beginning with its code.</param>
 internal sealed class CommandException(string message, ErrorKind kind = ErrorKind.Final) : Exception(message)
 {
+    private static readonly RespReply OverloadedReply = Overloaded.Reply;
+
     public ErrorKind Kind => kind;
 
     /// <summary>
@@ -49,6 +51,9 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
     public static CommandException NoSuchKey => new("ERR no such key");
 
     public static CommandException Overloaded => NotDone("The node is at its memory or request limit.");
+
+    public static bool IsOverloaded(RespReply reply) =>
+        reply.ErrorKind == ErrorKind.TryAgain && reply.Bytes.Span.SequenceEqual(OverloadedReply.Bytes.Span);
 
     public static CommandException NotDone(string reason) =>
         new($"TRYAGAIN The command was not carried out. {reason}", ErrorKind.TryAgain);

@@ -37,9 +37,10 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
     /// <param name="read">Reads the disk, and passes the result to its argument. It must not throw.</param>
     /// <param name="refusal">The result if the queue is full, or the read times out.</param>
     /// <param name="done">Called exactly once, on any thread.</param>
-    public void Run<T>(Action<Action<T>> read, T refusal, Action<T> done)
+    /// <param name="maxQueued">How long the read may wait for its turn, if its caller gives up sooner than most.</param>
+    public void Run<T>(Action<Action<T>> read, T refusal, Action<T> done, TimeSpan? maxQueued = null)
     {
-        var pending = new PendingRead<T>(read, refusal, done) { QueuedAt = time.GetTimestamp() };
+        var pending = new PendingRead<T>(read, refusal, done) { QueuedAt = time.GetTimestamp(), MaxQueued = maxQueued };
         bool isFull;
         PendingRead? first;
         lock (_gate)
@@ -70,7 +71,9 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
     {
         while (read is not null)
         {
-            read.Run();
+            // A read whose caller has given up would only make the following ones late as well.
+            if (time.GetElapsedTime(read.QueuedAt, read.BeganAt) > read.MaxQueued) read.Refuse();
+            else read.Run();
             lock (_gate)
             {
                 _running.Remove(read);
@@ -93,6 +96,8 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
     private abstract class PendingRead
     {
         public long QueuedAt { get; init; }
+
+        public TimeSpan? MaxQueued { get; init; }
 
         public long BeganAt { get; set; }
 

@@ -134,6 +134,12 @@ public sealed class Replica : IDisposable
     internal DiskReads Scans { get; }
 
     /// <summary>
+    /// How long the scan of a listing may wait for its turn, and still leave the listing time to finish. Null: as long
+    /// as other scans.
+    /// </summary>
+    internal TimeSpan? MaxScanDelay { get; init; }
+
+    /// <summary>
     /// An approximate count of consensus requests, which shows whether any arrived between two readings. Concurrent
     /// increments may be lost.
     /// </summary>

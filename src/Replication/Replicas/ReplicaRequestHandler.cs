@@ -29,10 +29,16 @@ internal static class ReplicaRequestHandler
     public static void Answer(Replica replica, PeerRequest request, Action<PeerReply> reply)
     {
         if (MayReadDisk(replica, request))
-            replica.Scans.Run(answer => AnswerOnThisThread(replica, request, answer), DiskTooSlow, reply);
+            replica.Scans.Run(
+                answer => AnswerOnThisThread(replica, request, answer), DiskTooSlow, reply,
+                IsOfOperation(request) ? replica.MaxScanDelay : null);
         else
             AnswerOnThisThread(replica, request, reply);
     }
+
+    /// <summary>Whether a request belongs to a listing or a transaction, which ends at its deadline.</summary>
+    private static bool IsOfOperation(PeerRequest request) =>
+        request is PeerRequest.Page { Snapshot: 0 } or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Count;
 
     private static bool MayReadDisk(Replica replica, PeerRequest request) => request switch
     {

@@ -102,7 +102,8 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
         {
             try
             {
-                answer(Find(position) ?? Keep(Read(position)));
+                // The watch may have ended while the scan was queued.
+                answer(result.Task.IsCompleted ? null : Find(position) ?? Keep(Read(position)));
             }
             catch (Exception e)
             {

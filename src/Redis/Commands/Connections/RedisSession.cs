@@ -102,6 +102,7 @@ internal sealed class RedisSession(
     public void NoteOutcome(RedisCall? call, RespReply reply)
     {
         if (reply.Refused is { } name && !IsAnonymous) node.Refused.Note(name, this);
+        if (CommandException.IsOverloaded(reply)) node.Admission.CountRefused();
         if (call is null or { Writes: true } && reply.ErrorKind != ErrorKind.Final)
             Volatile.Write(ref _hasFailedChange, true);
     }

@@ -19,6 +19,9 @@ internal sealed class Coordinator(
     private static readonly WriteResult NotBegun =
         new WriteResult.NotApplied("The transaction could not begin before its deadline.");
 
+    private static readonly WriteResult Backlogged =
+        new WriteResult.NotApplied("Too many transactions are waiting at this node.") { Cause = Cause.Overloaded };
+
     private readonly InstantRead _instant = new(cluster, replica, ownerClient, operations);
     private readonly TransactionSizeCheck _size = new(cluster, replica, ownerClient);
     private TransactionQueue? _queue;
@@ -27,6 +30,9 @@ internal sealed class Coordinator(
 
     /// <summary>The number of transactions that are running under locks, or queued for them.</summary>
     public int Queued => Queue.Count;
+
+    /// <summary>Whether more transactions want locks than this node can run at a time.</summary>
+    private bool IsBacklogged => Queued > SlotExecution.Slots;
 
     private TransactionQueue Queue =>
         _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, ExecuteAsync, OutOfTime), null) ?? _queue;
@@ -118,9 +124,14 @@ internal sealed class Coordinator(
         var deadline = cluster.Clock.RoundEnd
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
-        var canBegin = await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(deadline);
+
+        // In a standing queue, every group would begin just before its deadline, lock its keys, and abort.
+        var isBacklogged = IsBacklogged;
+        var needed = isBacklogged ? Math.Min(cluster.Timing.Round, cluster.Timing.Operation / 2) * 3 / 4 : 0;
+        var lastStart = new Deadline(deadline.Milliseconds - needed);
+        var canBegin = await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(lastStart);
         var policies = canBegin ? await cluster.GetPoliciesAsync(deadline) : null;
-        if (policies is not null && await Slots.TakeAsync(deadline) is { } slot)
+        if (policies is not null && await Slots.TakeAsync(lastStart, deadline) is { } slot)
         {
             await new GroupExecution(cluster, ownerClient, Slots, slot, group, policies).RunAsync(deadline);
             return;
@@ -128,10 +139,10 @@ internal sealed class Coordinator(
 
         // Nothing was locked. Members with a later deadline return to the queue.
         members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-            .ForEach(member => member.SetResult(cluster.Refusals.Explain(NotBegun)));
+            .ForEach(member => member.SetResult(cluster.Refusals.Explain(isBacklogged ? Backlogged : NotBegun)));
     }
 
-    private WriteResult OutOfTime() => cluster.Refusals.Explain(Starved);
+    private WriteResult OutOfTime() => cluster.Refusals.Explain(IsBacklogged ? Backlogged : Starved);
 
     /// <summary>
     /// Guesses from this node's replica whether a compared revision is already outdated, which saves locks on contended

@@ -32,10 +32,11 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     public int Users => _turns.Count;
 
     /// <summary>Waits for a free commit-record key, and first cleans it up if its content is not known.</summary>
+    /// <param name="lastStart">Ends the wait for a free key.</param>
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
-    public async ValueTask<SlotLease?> TakeAsync(Deadline deadline)
+    public async ValueTask<SlotLease?> TakeAsync(Deadline lastStart, Deadline deadline)
     {
-        if (await EnterAsync(deadline) is not { } turn) return null;
+        if (await EnterAsync(lastStart) is not { } turn) return null;
         SlotExecution slot;
         lock (_free)
         {

@@ -1,0 +1,170 @@
+namespace OrleansKv.Client.Retrying;
+
+/// <summary>
+/// Bounds the attempts that a client has in flight at one target, like the congestion window of TCP. Further calls wait
+/// in <see cref="WaitingCalls"/>, where they need no socket and no timer, and are known not to have been applied.
+/// </summary>
+/// <remarks>
+/// An attempt takes one place, and more for large values. The window grows while calls wait and answers are timely, and
+/// shrinks with each attempt that is late or refused for overload.
+/// </remarks>
+/// <param name="maxPlaces">The largest size of the window.</param>
+internal sealed class SendWindow(int maxPlaces, TimeProvider time)
+{
+    /// <summary>The first size of the window. Over HTTP, that many connections may be opened together.</summary>
+    public const int InitialPlaces = 128;
+
+    /// <summary>The smallest size of the window. A node admits about twice as many changes, however slow it is.</summary>
+    public const int MinPlaces = 32;
+
+    /// <summary>How many attempts fit into the window whatever their size, so that one cannot block all others.</summary>
+    private const int MinAttempts = 4;
+
+    private const int BytesPerPlace = 32 * 1024;
+
+    /// <summary>
+    /// How many timely answers add one place while the window has lately shrunk. Under lasting overload, about one
+    /// attempt in so many is refused.
+    /// </summary>
+    private const int AnswersPerPlace = 64;
+
+    /// <summary>
+    /// How long the places of a refused attempt stay unused, so that even the smallest window causes few refusals.
+    /// </summary>
+    public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after it has shrunk the window may again double with each round trip.</summary>
+    private static readonly TimeSpan Caution = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(25);
+
+    private readonly long _start = time.GetTimestamp();
+
+    /// <summary>The lock for all fields.</summary>
+    private readonly Lock _gate = new();
+    private readonly WaitingCalls _waiting = new();
+    private readonly Queue<(TimeSpan Until, int Places)> _resting = new();
+    private double _size = InitialPlaces;
+    private int _used;
+    private TimeSpan _cautiousUntil;
+
+    /// <summary>The longest of the recent round trips.</summary>
+    private TimeSpan _slowest;
+
+    /// <summary>The average size of the recent answers, which is the estimate for the next.</summary>
+    private double _answerBytes;
+
+    /// <summary>Runs while calls wait or places rest.</summary>
+    private ITimer? _timer;
+
+    /// <summary>Why the latest attempt failed, which explains the wait of other calls; null if it did not.</summary>
+    public string? LastFailure { get; private set; }
+
+    private TimeSpan Now => time.GetElapsedTime(_start);
+
+    /// <returns>The places that the attempt must give back; 0 if the window is full.</returns>
+    public int TryEnter(long bytes)
+    {
+        lock (_gate) return _used < _size ? Take(bytes) : 0;
+    }
+
+    /// <summary>Waits for room in the window.</summary>
+    /// <param name="left">The time until the call's deadline.</param>
+    /// <param name="reserve">The least time before the deadline at which the call is still sent.</param>
+    /// <returns>The places that the attempt must give back; 0 if its time has run out, or it was canceled.</returns>
+    public async Task<int> WaitAsync(
+        long bytes, TimeSpan left, TimeSpan reserve, bool isInDoubt, CancellationToken cancellation)
+    {
+        var now = Now;
+        var call = new WaitingCall(bytes, now, now + left, reserve) { IsInDoubt = isInDoubt };
+        lock (_gate)
+        {
+            if (_used < _size) return Take(bytes);
+            _waiting.Add(call);
+            StartTimer();
+        }
+        using var canceled = cancellation.CanBeCanceled ? cancellation.UnsafeRegister(GiveUp, call) : default;
+        return await call.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>Gives back places that were not used for an attempt.</summary>
+    public void Return(int places)
+    {
+        lock (_gate) Free(places);
+    }
+
+    /// <summary>Gives back the places of an attempt, and adapts the window to its result.</summary>
+    /// <param name="attempt">Null if the attempt was canceled, or threw.</param>
+    /// <param name="deadline">The whole time of the call. An attempt that takes a third of it is late.</param>
+    public void Leave<TReply>(int places, Attempt<TReply>? attempt, TimeSpan took, TimeSpan deadline)
+    {
+        lock (_gate)
+        {
+            LastFailure = attempt?.Failure;
+            if (attempt?.Cause == FailureCause.Overloaded)
+            {
+                _cautiousUntil = Now + Caution;
+                _resting.Enqueue((Now + Rest, places));
+                StartTimer();
+                return;
+            }
+            _slowest = took > _slowest ? took : _slowest * (1 - (places / (2 * _size + places)));
+            if (attempt is Attempt<TReply>.Answered) _answerBytes += (attempt.Bytes - _answerBytes) / 16;
+            if (attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused || took > deadline / 3)
+                Shrink(places);
+            else if (attempt is Attempt<TReply>.Answered && !_waiting.IsEmpty)
+                _size = Math.Min(maxPlaces, _size + (Now < _cautiousUntil ? (double)places / AnswersPerPlace : places));
+            Free(places);
+        }
+    }
+
+    private int Take(long bytes)
+    {
+        var places = (int)Math.Min(1 + (Math.Max(bytes, _answerBytes) / BytesPerPlace), _size / MinAttempts);
+        _used += places;
+        return places;
+    }
+
+    private void Shrink(int places)
+    {
+        _size = Math.Max(MinPlaces, _size - places);
+        _cautiousUntil = Now + Caution;
+    }
+
+    private void Free(int places)
+    {
+        _used -= places;
+        while (_used < _size && !_waiting.IsEmpty && _waiting.Take(Now, needed: 2 * _slowest) is { } next)
+            next.SetResult(Take(next.Bytes));
+    }
+
+    private void GiveUp(object? call)
+    {
+        lock (_gate) _waiting.GiveUp((WaitingCall)call!, Now);
+    }
+
+    private void StartTimer()
+    {
+        if (_timer is not null) return;
+        using (ExecutionContext.SuppressFlow())
+            _timer = time.CreateTimer(_ => Tick(), null, TickInterval, Timeout.InfiniteTimeSpan);
+    }
+
+    private void Tick()
+    {
+        lock (_gate)
+        {
+            var now = Now;
+            _waiting.Expire(now);
+            while (_resting.TryPeek(out var oldest) && oldest.Until <= now)
+            {
+                _resting.Dequeue();
+                Shrink(oldest.Places);
+                Free(oldest.Places);
+            }
+            _timer!.Dispose();
+            _timer = null;
+            if (!_waiting.IsEmpty || _resting.Count > 0) StartTimer();
+        }
+    }
+}

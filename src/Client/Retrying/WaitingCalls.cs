@@ -1,0 +1,106 @@
+namespace OrleansKv.Client.Retrying;
+
+/// <summary>A call that waits for room in a <see cref="SendWindow"/>. Its result is its places; 0 if it got none.</summary>
+/// <param name="since">When the wait began. All times are on the clock of the window.</param>
+/// <param name="deadline">When the call must have ended.</param>
+/// <param name="reserve">The least time before the deadline at which the call is still sent.</param>
+internal sealed class WaitingCall(long bytes, TimeSpan since, TimeSpan deadline, TimeSpan reserve)
+    : TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)
+{
+    public long Bytes => bytes;
+
+    public TimeSpan Since => since;
+
+    public TimeSpan Deadline => deadline;
+
+    public TimeSpan Reserve => reserve;
+
+    /// <summary>
+    /// When the call fails. That is well after its last chance to be sent: thousands of calls may fail together, and
+    /// their exceptions would delay the answers to the last calls in flight.
+    /// </summary>
+    public TimeSpan Expiry { get; } = deadline - (reserve / 4);
+
+    /// <summary>Whether this is the retry of a change whose answer was lost.</summary>
+    public bool IsInDoubt { get; init; }
+
+    /// <summary>The position in the order of arrival.</summary>
+    public long Number { get; set; }
+
+    public LinkedListNode<WaitingCall> Node => field ??= new(this);
+}
+
+/// <summary>The queue of a <see cref="SendWindow"/>, which decides which call is next. Not thread-safe.</summary>
+/// <remarks>
+/// Retries after a lost answer come first, because only they can resolve an unknown outcome. Other calls leave in the
+/// order of their deadlines until the queue <i>stands</i>, and then the newest is next. In a standing queue, every call
+/// would otherwise be sent just before its caller gives up, and new calls would be slow long after a burst.
+/// </remarks>
+internal sealed class WaitingCalls
+{
+    /// <summary>The wait from which the queue stands, unless a third of the call's time is less.</summary>
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(3);
+
+    /// <summary>For how long the queue stands after a caller has given up, which may be long before its deadline.</summary>
+    private static readonly TimeSpan AfterGivingUp = TimeSpan.FromSeconds(1);
+
+    /// <summary>All calls, including those that are too late to be sent and only wait for their expiry.</summary>
+    private readonly SortedSet<WaitingCall> _byExpiry = new(Comparer<WaitingCall>.Create(
+        (one, other) => (one.Expiry.Ticks, one.Number).CompareTo((other.Expiry.Ticks, other.Number))));
+
+    private readonly LinkedList<WaitingCall> _inDoubt = new();
+    private readonly LinkedList<WaitingCall> _byArrival = new();
+    private long _arrivals;
+    private TimeSpan _standsUntil;
+
+    public bool IsEmpty => _byExpiry.Count == 0;
+
+    public void Add(WaitingCall call)
+    {
+        call.Number = ++_arrivals;
+        _byExpiry.Add(call);
+        (call.IsInDoubt ? _inDoubt : _byArrival).AddLast(call.Node);
+    }
+
+    /// <summary>Removes the call that is sent next; null if none has enough time left.</summary>
+    /// <param name="needed">How long an attempt may take at present.</param>
+    public WaitingCall? Take(TimeSpan now, TimeSpan needed)
+    {
+        while (Next(now) is { } call)
+        {
+            call.Node.List!.Remove(call.Node);
+            // If the deadline cut off the attempt, a change would end as unknown instead of not applied. A call that
+            // has hardly waited is sent all the same, or nothing would show that the node has become faster.
+            var left = call.Deadline - now;
+            if (!call.IsInDoubt && (left < call.Reserve || (left < needed && left < now - call.Since))) continue;
+            _byExpiry.Remove(call);
+            return call;
+        }
+        return null;
+    }
+
+    /// <summary>Ends the wait of a call without sending it, unless it has already left the queue.</summary>
+    public void GiveUp(WaitingCall call, TimeSpan now)
+    {
+        if (!_byExpiry.Remove(call)) return;
+        call.Node.List?.Remove(call.Node);
+        _standsUntil = now + AfterGivingUp;
+        call.SetResult(0);
+    }
+
+    public void Expire(TimeSpan now)
+    {
+        while (_byExpiry.Min is { } first && first.Expiry <= now) GiveUp(first, now);
+    }
+
+    private WaitingCall? Next(TimeSpan now)
+    {
+        if (_inDoubt.First is { } retry) return retry.Value;
+        if (_byArrival.Last is not { } newest) return null;
+        var first = _byExpiry.Min!;
+        var waited = now - first.Since;
+        var stands = now < _standsUntil || first.Node.List is null || waited >= LongWait
+            || 3 * waited >= first.Deadline - first.Since;
+        return stands ? newest.Value : first;
+    }
+}

@@ -1,0 +1,72 @@
+namespace OrleansKv.Engine;
+
+/// <summary>
+/// The engine's calls with admission control, for the interfaces that get a request in one piece: the grains and the
+/// embedded client. A request is admitted once, whatever it does inside, and keeps its place until its work ends. Every
+/// call may end with <see cref="Refusal.Overloaded"/>.
+/// </summary>
+public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
+{
+    private static readonly Refusal Overloaded = new Refusal.Overloaded();
+
+    public async ValueTask<Result<ReadResult>> GetAsync(
+        Key key, Consistency consistency, CancellationToken cancellation)
+    {
+        using var room = TryEnter(consistency == Consistency.Settled ? 0 : null, UrgentKeys.IsUrgent(key.Text));
+        return Counted(room is null ? Overloaded : await engine.GetAsync(In(room), key, consistency, cancellation));
+    }
+
+    public async ValueTask<Result<KeyHistory>> GetHistoryAsync(Key key, CancellationToken cancellation)
+    {
+        using var room = TryEnter(null);
+        return Counted(room is null ? Overloaded : await engine.GetHistoryAsync(In(room), key, cancellation));
+    }
+
+    public async ValueTask<Result<ListResult>> ListAsync(ListQuery query, CancellationToken cancellation)
+    {
+        using var room = TryEnter(null);
+        return Counted(room is null ? Overloaded : await engine.ListAsync(In(room), query, cancellation));
+    }
+
+    public async ValueTask<Result<WriteResult>> ChangeAsync(Key key, Change change, CancellationToken cancellation)
+    {
+        var isUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent);
+        using var room = TryEnter(BytesOf(change), isUrgent);
+        return Counted(room is null ? Overloaded : await engine.ChangeAsync(In(room), key, change, cancellation));
+    }
+
+    public async ValueTask<Result<WriteResult>> PushAsync(Key prefix, Change put)
+    {
+        using var room = TryEnter(BytesOf(put));
+        return Counted(room is null ? Overloaded : await engine.Sequences.PushAsync(In(room), prefix, put));
+    }
+
+    public async ValueTask<Result<TransactionOutcome>> TransactAsync(
+        TransactionRequest request, CancellationToken cancellation)
+    {
+        // A transaction that writes too much must get that error, and not be asked to try again.
+        var bytes = Math.Min(request.Then.Concat(request.Else).Sum(step => BytesOf(step.Change)), Limits.ValueBytes);
+        using var room = TryEnter(bytes);
+        return Counted(room is null ? Overloaded : await engine.TransactAsync(In(room), request, _ => 0, cancellation));
+    }
+
+    private static long BytesOf(Change? change) => change?.Value?.Bytes.Length ?? 0;
+
+    private Caller In(Reservation room) => caller with { Reservation = room };
+
+    /// <param name="changeBytes">The size of the values that the request writes; null for a read.</param>
+    private Reservation? TryEnter(long? changeBytes, bool isUrgent = false)
+    {
+        var room = engine.Admission.TryEnter(changeBytes, caller.Client, hasArrived: true);
+        if (room is null && isUrgent) room = engine.Admission.TryEnterUrgent(changeBytes);
+        if (room is null || changeBytes is not { } bytes || room.TryTake(bytes)) return room;
+        room.Dispose();
+        return null;
+    }
+
+    private Result<T> Counted<T>(Result<T> result)
+    {
+        if (result.Refusal is Refusal.Overloaded) engine.Admission.CountRefused();
+        return result;
+    }
+}
