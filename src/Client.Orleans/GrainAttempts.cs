@@ -56,6 +56,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
+    /// <summary>Sends the next calls through another gateway.</summary>
+    public void LeaveRoutes() => Leave(gateways.Route.Key);
+
     public Task<Attempt<ReadResult>> ReadAsync(
         string key, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyRead, ReadResult>(
@@ -85,7 +88,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             CallAsync,
             read => read?.Unavailable is { } reason
                 ? Attempt<HistoryRead?>.NotServed(reason, read.IsOverloaded)
-                : new Attempt<HistoryRead?>.Answered(read, true) { Bytes = read?.Bytes ?? 0 },
+                : new Attempt<HistoryRead?>.Answered(read, true),
             maxWait, cancellation);
 
         async Task<HistoryRead?> CallAsync(IStoreGrain store, CancellationToken stop)
@@ -136,7 +139,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
 
         Attempt<TransactionResult> AttemptOf(TransactionReply reply) => reply.Outcome.IsOverloaded
             ? Attempt<TransactionResult>.NotServed(reply.Outcome.Reason!, isOverloaded: true)
-            : TransactionAttempts.Classify(ResultOf(reply)) with { Bytes = reply.Results.Sum(r => BytesOf(r.Read)) };
+            : TransactionAttempts.Classify(ResultOf(reply));
 
         static BatchResult StepOf(StepResult step) =>
             PreparedTransaction.ResultOf(step.Read?.ToResult(), step.Written?.ToResult());
@@ -208,7 +211,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
                 : store.ListRangeAsync(query, withValues, stop),
             page => page.Error is { } error
                 ? Attempt<KeyPage>.NotServed(error, page.IsOverloaded)
-                : new Attempt<KeyPage>.Answered(page, true) { Bytes = page.Entries.Sum(BytesOf) },
+                : new Attempt<KeyPage>.Answered(page, true),
             maxWait, cancellation);
 
     public Task<Attempt<ClusterStatus>> StatusAsync(TimeSpan maxWait, CancellationToken cancellation) =>
@@ -266,7 +269,9 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         StoreContext.Enter(); // a program's own Orleans client may lack the filter
         try
         {
-            var end = classify(await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false));
+            var reply = await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false);
+            var end = classify(reply);
+            if (reply is IBudgetedAnswer { ValueBytes: > 0 and var bytes }) end = end with { Bytes = bytes };
             // Without the routes to the owners, each change would cost the overloaded nodes one more hop.
             if (end is not (Attempt<TResult>.Answered or { Cause: FailureCause.Overloaded })) Leave(route);
             if (via is null && end is Attempt<ClusterStatus>.Answered(var status, _))
@@ -296,8 +301,6 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         }
     }
 
-    private static long BytesOf(KeyRead? read) => read?.Value?.Length ?? 0;
-
     private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
 
     private int? RouteToOwner(string key, TimeSpan maxWait) => maxWait > Failover ? Owners.ForChange(key) : null;
@@ -314,7 +317,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     private static Attempt<ReadResult> Classify(KeyRead read) => read.ToResult() switch
     {
         ReadResult.Unavailable unavailable => Attempt<ReadResult>.NotServed(unavailable.Reason, read.IsOverloaded),
-        var result => new Attempt<ReadResult>.Answered(result, true) { Bytes = BytesOf(read) },
+        var result => new Attempt<ReadResult>.Answered(result, true),
     };
 
     /// <summary>

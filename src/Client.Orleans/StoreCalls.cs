@@ -12,18 +12,28 @@ internal sealed class StoreCalls
     /// <summary>The most calls in flight: as many as one node admits by default. They share a few connections.</summary>
     private const int InFlight = 1024;
 
+    /// <summary>The least time between two moves away from an overloaded gateway. The others may be no better.</summary>
+    private static readonly TimeSpan MovePause = TimeSpan.FromSeconds(10);
+
     private static readonly string[] Cluster = ["the cluster"];
     private static readonly Operation Status = new("status", Repetition.Read) { IsUrgent = true };
 
     private readonly RetryLoop<string> _loop;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
+    private long _movedAt;
 
     public StoreCalls(GrainAttempts attempts, RetryPolicy retry, ILogger logger, TimeProvider time)
     {
         (Attempts, _logger, _time) = (attempts, logger, time);
 #pragma warning disable RS0030 // jitter of retries, which no test has to repeat
-        _loop = new(retry, time, Random.Shared) { Transport = Transport, Failed = NoteFailure, MaxInFlight = InFlight };
+        _loop = new(retry, time, Random.Shared)
+        {
+            Transport = Transport,
+            MaxInFlight = InFlight,
+            Failed = NoteFailure,
+            RefusesMost = _ => TryAnotherGateway(),
+        };
 #pragma warning restore RS0030
     }
 
@@ -62,12 +72,17 @@ internal sealed class StoreCalls
         Func<string, KeyChange, TimeSpan, CancellationToken, Task<Attempt<WriteResult>>> attempt,
         CancellationToken cancellation)
     {
-        var (age, before) = (new RepeatAge(_time), TimeSpan.FromMilliseconds(change.Age));
-        return WriteAsync(
-            operation,
-            (p, c) => age.TryAsync(since =>
-                attempt(key, since is { } passed ? change.Repeated(before + passed) : change, p, c)),
-            cancellation);
+        var age = new RepeatAge(_time);
+        var start = _time.GetTimestamp();
+        return WriteAsync(operation, (p, c) => age.TryAsync(since => attempt(key, Aged(since), p, c)), cancellation);
+
+        KeyChange Aged(TimeSpan? sinceLoss)
+        {
+            // The caller's own retry also ages while it waits here. Too low an age could apply it twice (rule R60).
+            if (change.Age > 0)
+                return change.Repeated(TimeSpan.FromMilliseconds(change.Age) + _time.GetElapsedTime(start));
+            return sinceLoss is { } passed ? change.Repeated(passed) : change;
+        }
     }
 
     public Task<WriteResult> ClearAsync(CancellationToken cancellation) =>
@@ -102,6 +117,13 @@ internal sealed class StoreCalls
     /// <exception cref="StoreUnavailableException">No node answered.</exception>
     public static T AnswerOf<T>(RetryResult<T> ended) =>
         ended is RetryResult<T>.Answered(var reply, _) ? reply : throw new StoreUnavailableException(ended.WhyNot);
+
+    private void TryAnotherGateway()
+    {
+        if (_movedAt != 0 && _time.GetElapsedTime(_movedAt) < MovePause) return;
+        _movedAt = _time.GetTimestamp();
+        Attempts.LeaveRoutes();
+    }
 
     private void NoteFailure(string operation, string target, string reason, FailureCause cause)
     {

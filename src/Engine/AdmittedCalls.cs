@@ -13,31 +13,36 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
         Key key, Consistency consistency, CancellationToken cancellation)
     {
         using var room = TryEnter(consistency == Consistency.Settled ? 0 : null, UrgentKeys.IsUrgent(key.Text));
-        return Counted(room is null ? Overloaded : await engine.GetAsync(In(room), key, consistency, cancellation));
+        var read = room is null ? Overloaded : await engine.GetAsync(In(room), key, consistency, cancellation);
+        return Counted(read.Value is ReadResult.Found found && !Fits(room!, BytesOf(found.Value)) ? Overloaded : read);
     }
 
     public async ValueTask<Result<KeyHistory>> GetHistoryAsync(Key key, CancellationToken cancellation)
     {
         using var room = TryEnter(null);
-        return Counted(room is null ? Overloaded : await engine.GetHistoryAsync(In(room), key, cancellation));
+        var read = room is null ? Overloaded : await engine.GetHistoryAsync(In(room), key, cancellation);
+        return Counted(read.Refusal is null && !Fits(room!, read.Value.Bytes) ? Overloaded : read);
     }
 
-    public async ValueTask<Result<ListResult>> ListAsync(ListQuery query, CancellationToken cancellation)
+    public async ValueTask<Result<ListResult>> ListAsync(
+        ListQuery query, bool withValues, CancellationToken cancellation)
     {
         using var room = TryEnter(null);
-        return Counted(room is null ? Overloaded : await engine.ListAsync(In(room), query, cancellation));
+        var page = room is null ? Overloaded : await engine.ListAsync(In(room), query, cancellation);
+        if (page.Refusal is not null || !withValues) return Counted(page);
+        return Counted(Fits(room!, page.Value.Keys.Sum(listed => BytesOf(listed.Entry.Value))) ? page : Overloaded);
     }
 
     public async ValueTask<Result<WriteResult>> ChangeAsync(Key key, Change change, CancellationToken cancellation)
     {
         var isUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent);
-        using var room = TryEnter(BytesOf(change), isUrgent);
+        using var room = TryEnter(BytesOf(change.Value), isUrgent);
         return Counted(room is null ? Overloaded : await engine.ChangeAsync(In(room), key, change, cancellation));
     }
 
     public async ValueTask<Result<WriteResult>> PushAsync(Key prefix, Change put)
     {
-        using var room = TryEnter(BytesOf(put));
+        using var room = TryEnter(BytesOf(put.Value));
         return Counted(room is null ? Overloaded : await engine.Sequences.PushAsync(In(room), prefix, put));
     }
 
@@ -45,12 +50,19 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
         TransactionRequest request, CancellationToken cancellation)
     {
         // A transaction that writes too much must get that error, and not be asked to try again.
-        var bytes = Math.Min(request.Then.Concat(request.Else).Sum(step => BytesOf(step.Change)), Limits.ValueBytes);
-        using var room = TryEnter(bytes);
-        return Counted(room is null ? Overloaded : await engine.TransactAsync(In(room), request, _ => 0, cancellation));
+        var bytes = request.Then.Concat(request.Else).Sum(step => BytesOf(step.Change?.Value));
+        using var room = TryEnter(Math.Min(bytes, Limits.ValueBytes));
+        return Counted(
+            room is null ? Overloaded : await engine.TransactAsync(In(room), request, ChargeOf, cancellation));
+
+        // These interfaces do not copy a value into their answer.
+        static long ChargeOf(Value value) => BytesOf(value) / Reservation.Copies;
     }
 
-    private static long BytesOf(Change? change) => change?.Value?.Bytes.Length ?? 0;
+    private static long BytesOf(Value? value) => value?.Bytes.Length ?? 0;
+
+    /// <summary>Whether there is memory for an answer. One that exceeds the whole budget must not wait forever.</summary>
+    private static bool Fits(Reservation room, long bytes) => room.TryTake(Math.Min(bytes, Limits.ValueBytes));
 
     private Caller In(Reservation room) => caller with { Reservation = room };
 

@@ -75,7 +75,8 @@ public sealed class StoreEngine(
         var role = consistency == Consistency.Settled ? Role.Write : Role.Read;
         if ((caller.Lacks(role, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal) return refusal;
         var stored = Sampled(caller, key, isWrite: false);
-        return await store.GetAsync(stored, consistency, UntilEnd(caller, cancellation));
+        var read = await store.GetAsync(stored, consistency, UntilEnd(caller, cancellation));
+        return ReferenceEquals(read, ReadResult.Overloaded) ? Overloaded : read;
     }
 
     /// <summary>Validates a change of one key, and applies it.</summary>

@@ -2,7 +2,7 @@ namespace OrleansKv.Grains;
 
 /// <summary>The history of a key in the form sent between processes; <see cref="OrThrow"/> reads it.</summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.History")]
-public sealed class HistoryRead
+public sealed class HistoryRead : IBudgetedAnswer
 {
     /// <summary>The reason, if no majority answered in time.</summary>
     [Id(0)] public string? Unavailable { get; init; }
@@ -17,6 +17,12 @@ public sealed class HistoryRead
 
     /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
     [Id(5)] internal bool IsOverloaded { get; init; }
+
+    [Id(6)] internal AnswerEnd? End { get; set; }
+
+    long IBudgetedAnswer.ValueBytes => Bytes;
+
+    void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a history into the form that is sent.</summary>
     public static HistoryRead From(KeyHistory history)

@@ -40,7 +40,14 @@ internal sealed record TransactionStep([property: Id(0)] string Key, [property: 
 [GenerateSerializer, Immutable, Alias("OrleansKv.TransactionReply")]
 internal sealed record TransactionReply(
     [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,
-    [property: Id(3)] int? RefusedAt);
+    [property: Id(3)] int? RefusedAt) : IBudgetedAnswer
+{
+    [Id(4)] internal AnswerEnd? End { get; set; }
+
+    long IBudgetedAnswer.ValueBytes => Results.Sum(step => (step.Read?.Value ?? step.Written?.Value)?.Length ?? 0L);
+
+    void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
+}
 
 /// <summary>
 /// The result of one operation of a transaction: a read or a write. Both are null for a get in the reply to a retry.

@@ -2,7 +2,7 @@ namespace OrleansKv.Grains;
 
 /// <summary>One page of the store's keys in the form sent between processes.</summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.Page")]
-public sealed class KeyPage
+public sealed class KeyPage : IBudgetedAnswer
 {
     /// <summary>The keys in byte order.</summary>
     [Id(0)] public IReadOnlyList<string> Keys { get; init; } = [];
@@ -24,6 +24,12 @@ public sealed class KeyPage
 
     /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
     [Id(5)] internal bool IsOverloaded { get; init; }
+
+    [Id(6)] internal AnswerEnd? End { get; set; }
+
+    long IBudgetedAnswer.ValueBytes => Entries.Sum(entry => entry.Value?.Length ?? 0L);
+
+    void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a page into the form that is sent.</summary>
     public static KeyPage From(ListResult result, bool withValues) => new()

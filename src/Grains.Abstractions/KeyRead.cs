@@ -15,7 +15,7 @@ public enum ReadKind
 
 /// <summary>The result of a read in the form sent between processes.</summary>
 [GenerateSerializer, Immutable, Alias("OrleansKv.Read")]
-public sealed class KeyRead
+public sealed class KeyRead : IBudgetedAnswer
 {
     /// <summary>Whether the key was found, was absent, or could not be read.</summary>
     [Id(0)] public ReadKind Kind { get; init; }
@@ -40,6 +40,12 @@ public sealed class KeyRead
 
     /// <summary>Whether the node refused the call because it is overloaded, so the client should slow down.</summary>
     [Id(7)] internal bool IsOverloaded { get; init; }
+
+    [Id(8)] internal AnswerEnd? End { get; set; }
+
+    long IBudgetedAnswer.ValueBytes => Value?.Length ?? 0;
+
+    void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a result into the form that is sent.</summary>
     public static KeyRead From(ReadResult result) => result switch

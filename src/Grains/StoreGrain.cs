@@ -19,12 +19,15 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     /// <summary>The client of the call that has just begun. A method must read it before its first await.</summary>
     private Caller Client { get; set; } = ClientCalls.Client;
 
-    /// <summary>Notes which client is calling, so that an overloaded node can give each its share.</summary>
-    public Task Invoke(IIncomingGrainCallContext context)
+    /// <summary>
+    /// Notes which client is calling, so that an overloaded node can give each its share, and accounts for the answer.
+    /// </summary>
+    public async Task Invoke(IIncomingGrainCallContext context)
     {
         var instance = context.SourceId.GetHashCode();
         if (Client.Instance != instance) Client = Client with { Instance = instance };
-        return context.Invoke();
+        await context.Invoke();
+        if (context.Result is IBudgetedAnswer answer) UnsentAnswer.Charge(engine, answer);
     }
 
     public Task<KeyRead> GetAsync(string key, CancellationToken cancellationToken) =>
@@ -107,7 +110,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(query);
-        var page = await new AdmittedCalls(engine, Client).ListAsync(query.Checked(), cancellationToken);
+        var page = await new AdmittedCalls(engine, Client).ListAsync(query.Checked(), withValues, cancellationToken);
         return page.Refusal is Refusal.Overloaded refusal
             ? new() { Error = refusal.Message, IsOverloaded = true }
             : KeyPage.From(page.OrThrow(), withValues);

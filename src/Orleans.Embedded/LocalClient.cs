@@ -48,7 +48,10 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
                 {
                     { Refusal: Refusal.Overloaded refusal } => Overloaded<ReadResult>(refusal),
                     { Value: ReadResult.Unavailable(var reason) } => Busy<ReadResult>(reason),
-                    var read => new Attempt<ReadResult>.Answered(read.OrThrow(), true),
+                    var read => new Attempt<ReadResult>.Answered(read.OrThrow(), true)
+                    {
+                        Bytes = (read.Value as ReadResult.Found)?.Value.Bytes.Length ?? 0,
+                    },
                 },
             cancellationToken).ConfigureAwait(false);
         return ended is RetryResult<ReadResult>.Answered(var result, _)
@@ -109,7 +112,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         var valid = query.Checked();
         var ended = await RunAsync<ListResult>(
             new("list", Repetition.Read),
-            async stop => await Calls.ListAsync(valid, stop) switch
+            async stop => await Calls.ListAsync(valid, values, stop) switch
             {
                 { Refusal: Refusal.Overloaded refusal } => Overloaded<ListResult>(refusal),
                 { Value.Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),

@@ -117,9 +117,10 @@ internal sealed class NodeHealth<TNode>(Func<TNode, Task<ProbeResult>> probe, Ti
             state.Silence = null;
             if (result != ProbeResult.Serves) return result;
             var lag = 2 * ended.Took > maxLag ? 2 * ended.Took : maxLag;
-            // A node whose probe has timed out may be back as well, as after a pause of all nodes.
+            // A node whose probe has timed out may be back as well, as after a pause of all nodes. A probe that has
+            // failed quickly has found no route to its node.
             foreach (var (_, other) in _states)
-                if (other.IsProbing && other.Silence is { OvertakenAt: null } silence)
+                if ((other.IsProbing || other.Last?.Took < maxLag) && other.Silence is { OvertakenAt: null } silence)
                     other.Silence = silence with { OvertakenAt = ended.EndedAt, MaxLag = lag };
         }
         return result;

@@ -31,6 +31,7 @@ internal sealed class NodePool : IDisposable
     /// <summary>The node that calls have passed over because it was slow, until an attempt fails there.</summary>
     private volatile Server? _passedOver;
 
+    private volatile bool _hasStarted;
     private volatile Server[] _servers;
     private volatile TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -87,9 +88,10 @@ internal sealed class NodePool : IDisposable
     public async Task<RetryResult<KvReply>> SendAsync(
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation, Key? routingKey = null)
     {
-        var servers = OrderFor(routingKey);
-        var ended = await _sender.SendAsync(name, servers, request, deadline, cancellation, _later, _isLost)
-            .ConfigureAwait(false);
+        var sending = _hasStarted
+            ? _sender.SendAsync(name, OrderFor(routingKey), request, deadline, cancellation, _later, _isLost)
+            : SendFirstAsync(name, request, deadline, cancellation);
+        var ended = await sending.ConfigureAwait(false);
         if (ended is RetryResult<KvReply>.Unknown(var reason)) Logger.OutcomeUnknown(name, reason);
         if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true, IsLast: true } reply, _)) return ended;
         // The node closed the connection, so it may be stopping. Switch nodes now, because a change that is interrupted
@@ -113,7 +115,7 @@ internal sealed class NodePool : IDisposable
     /// <summary>Starts discovering the other nodes, if that is enabled. Called whenever a node has answered.</summary>
     public void Follow()
     {
-        if (_directory?.Start(Attempts.FirstRoundTrip) == true) _ = _directory.RefreshAsync();
+        if (_directory?.Start(Attempts.FirstRoundTrip) == true) _directory.Poll();
     }
 
     public void NoteFailure(string operation, Server server, string reason, FailureCause cause = FailureCause.Other)
@@ -129,6 +131,15 @@ internal sealed class NodePool : IDisposable
     {
         _directory?.Dispose();
         _sender.Dispose();
+    }
+
+    private Task<RetryResult<KvReply>> SendFirstAsync(
+        string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
+    {
+        _hasStarted = true;
+        return StartTurns.RunAsync(
+            left => _sender.SendAsync(name, _servers, request, left, cancellation, _later, _isLost),
+            deadline ?? Options.Retry.Deadline, cancellation);
     }
 
     private Server[] OrderFor(Key? routingKey)

@@ -75,7 +75,7 @@ internal enum FailureCause
     /// <summary>The node answered that it cannot serve.</summary>
     NotServing,
 
-    /// <summary>The node answered that it has too much work. It is healthy, and the others are just as busy.</summary>
+    /// <summary>The node answered that it has too much work. It has not failed.</summary>
     Overloaded,
 
     /// <summary>Something answered that is not a node.</summary>

@@ -37,6 +37,9 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>Called with the operation, the node and the reason when an attempt did not complete it.</summary>
     public Action<string, TTarget, string, FailureCause>? Failed { get; init; }
 
+    /// <summary>Called when a target refuses so many attempts for overload that another should be preferred.</summary>
+    public Action<TTarget>? RefusesMost { get; init; }
+
     /// <summary>Returns a task that completes when a new target is discovered, which ends the pause early.</summary>
     public Func<Task>? Found { get; init; }
 
@@ -94,15 +97,16 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             var isOverloaded = false;
             foreach (var target in InOrder(targets))
             {
-                // The nodes share their work, so asking the next one immediately would only add to it.
-                if (isOverloaded && await PauseAsync(run, round, null, cancellation).ConfigureAwait(false) is { } late)
+                // If this node is congested too, asking it immediately would only add to the work of the cluster.
+                var window = WindowOf(target, operation.IsUrgent);
+                if (isOverloaded && window.IsCongested
+                    && await PauseAsync(run, round, null, cancellation).ConfigureAwait(false) is { } late)
                     return late;
                 isOverloaded = false;
                 var name = target.ToString()!;
                 var left = LeftOf(run);
                 if (left < (run.IsBegun ? MinAttemptTime : TimeSpan.Zero)) return run.GiveUp(outOfTime: true);
                 if (run.IsTooLateFor(name, left)) continue;
-                var window = WindowOf(target, operation.IsUrgent);
                 var places = window.TryEnter(operation.Bytes);
                 if (places == 0)
                 {
@@ -117,7 +121,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 {
                     end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     // A node that was only overloaded has not failed, so the client stays there.
-                    Note(operation, run.MetOverload ? [target] : targets, target, end);
+                    Note(operation, run.MetOverload ? [target] : targets, target, end, window);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -172,7 +176,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     {
         if (_windows.TryGetValue((target, isUrgent), out var window)) return window;
         if (_windows.Count >= MaxWindows) _windows.Clear();
-        return _windows.GetOrAdd((target, isUrgent), new SendWindow(MaxInFlight, time));
+        return _windows.GetOrAdd((target, isUrgent), new SendWindow(MaxInFlight, isFixed: isUrgent, time));
     }
 
     private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>
@@ -199,15 +203,18 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     }
 
     private void Note<TReply>(
-        Operation operation, IReadOnlyList<TTarget> targets, TTarget target, Attempt<TReply> attempt)
+        Operation operation, IReadOnlyList<TTarget> targets, TTarget target, Attempt<TReply> attempt, SendWindow window)
     {
         if (attempt.Failure is { } reason)
         {
-            if (attempt is not Attempt<TReply>.Busy) _suspected.Add(target);
+            // A node may be overloaded alone, for example if slow clients have used up its memory.
+            var refusesMost = attempt.Cause == FailureCause.Overloaded && window.IsMostlyRefused;
+            if (refusesMost) RefusesMost?.Invoke(target);
+            if (refusesMost || attempt is not Attempt<TReply>.Busy) _suspected.Add(target);
             Failed?.Invoke(operation.Name, target, reason, attempt.Cause);
             return;
         }
-        _suspected.Clear(target);
+        if (!window.IsMostlyRefused) _suspected.Clear(target);
         Answered?.Invoke(targets, target);
     }
 

@@ -9,7 +9,8 @@ namespace OrleansKv.Client.Retrying;
 /// shrinks with each attempt that is late or refused for overload.
 /// </remarks>
 /// <param name="maxPlaces">The largest size of the window.</param>
-internal sealed class SendWindow(int maxPlaces, TimeProvider time)
+/// <param name="isFixed">Whether the window always has that size, for calls that cannot be put off.</param>
+internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
 {
     /// <summary>The first size of the window. Over HTTP, that many connections may be opened together.</summary>
     public const int InitialPlaces = 128;
@@ -23,17 +24,23 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
     private const int BytesPerPlace = 32 * 1024;
 
     /// <summary>
-    /// How many timely answers add one place while the window has lately shrunk. Under lasting overload, about one
+    /// How many timely answers add one place while the target is congested. Under lasting overload, about one
     /// attempt in so many is refused.
     /// </summary>
     private const int AnswersPerPlace = 64;
+
+    /// <summary>How many timely answers make up for an attempt that was quick, but not quick enough.</summary>
+    private const int ImpatienceWeight = 8;
 
     /// <summary>
     /// How long the places of a refused attempt stay unused, so that even the smallest window causes few refusals.
     /// </summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long after it has shrunk the window may again double with each round trip.</summary>
+    /// <summary>The round trip from which a failed attempt is a sign of congestion. Nodes aim to stay below it.</summary>
+    private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long after a sign of congestion the window may again double with each round trip.</summary>
     private static readonly TimeSpan Caution = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(25);
@@ -44,7 +51,8 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
     private readonly Lock _gate = new();
     private readonly WaitingCalls _waiting = new();
     private readonly Queue<(TimeSpan Until, int Places)> _resting = new();
-    private double _size = InitialPlaces;
+    private double _size = isFixed ? maxPlaces : InitialPlaces;
+    private int _restingPlaces;
     private int _used;
     private TimeSpan _cautiousUntil;
 
@@ -59,6 +67,12 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
 
     /// <summary>Why the latest attempt failed, which explains the wait of other calls; null if it did not.</summary>
     public string? LastFailure { get; private set; }
+
+    /// <summary>Whether the target has lately refused an attempt for overload, or answered very late.</summary>
+    public bool IsCongested => Now < _cautiousUntil;
+
+    /// <summary>Whether refused attempts take up half of the window, so that the target serves few calls.</summary>
+    public bool IsMostlyRefused => 2 * _restingPlaces >= _size;
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -76,7 +90,8 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
         long bytes, TimeSpan left, TimeSpan reserve, bool isInDoubt, CancellationToken cancellation)
     {
         var now = Now;
-        var call = new WaitingCall(bytes, now, now + left, reserve) { IsInDoubt = isInDoubt };
+        var deadline = left < TimeSpan.MaxValue - now ? now + left : TimeSpan.MaxValue;
+        var call = new WaitingCall(bytes, now, deadline, reserve) { IsInDoubt = isInDoubt };
         lock (_gate)
         {
             if (_used < _size) return Take(bytes);
@@ -104,6 +119,7 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
             if (attempt?.Cause == FailureCause.Overloaded)
             {
                 _cautiousUntil = Now + Caution;
+                _restingPlaces += places;
                 _resting.Enqueue((Now + Rest, places));
                 StartTimer();
                 return;
@@ -111,9 +127,15 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
             _slowest = took > _slowest ? took : _slowest * (1 - (places / (2 * _size + places)));
             if (attempt is Attempt<TReply>.Answered) _answerBytes += (attempt.Bytes - _answerBytes) / 16;
             if (attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused || took > deadline / 3)
-                Shrink(places);
+            {
+                // A few impatient callers must not keep the window of a healthy client small.
+                if (took > Slow) _cautiousUntil = Now + Caution;
+                Shrink(took > Slow ? places : ImpatienceWeight * places);
+            }
             else if (attempt is Attempt<TReply>.Answered && !_waiting.IsEmpty)
-                _size = Math.Min(maxPlaces, _size + (Now < _cautiousUntil ? (double)places / AnswersPerPlace : places));
+            {
+                _size = Math.Min(maxPlaces, _size + (IsCongested ? (double)places / AnswersPerPlace : places));
+            }
             Free(places);
         }
     }
@@ -127,8 +149,7 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
 
     private void Shrink(int places)
     {
-        _size = Math.Max(MinPlaces, _size - places);
-        _cautiousUntil = Now + Caution;
+        if (!isFixed) _size = Math.Max(MinPlaces, _size - places);
     }
 
     private void Free(int places)
@@ -159,6 +180,7 @@ internal sealed class SendWindow(int maxPlaces, TimeProvider time)
             while (_resting.TryPeek(out var oldest) && oldest.Until <= now)
             {
                 _resting.Dequeue();
+                _restingPlaces -= oldest.Places;
                 Shrink(oldest.Places);
                 Free(oldest.Places);
             }

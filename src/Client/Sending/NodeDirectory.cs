@@ -133,6 +133,9 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     /// <returns>The refresh in progress, or the one that has just ended. It does not fail.</returns>
     public Task RefreshAsync(Server? doubted = null) => RefreshAsync(doubted, Longer(MinPause, RoundTrip));
 
+    /// <summary>Starts a routine refresh, unless the nodes or this process are too busy for it.</summary>
+    public void Poll() => StartTurns.RunIfFree(() => RefreshAsync(doubted: null, Longer(MinPause, 10 * RoundTrip)));
+
     public void Dispose()
     {
         lock (_gate) _isDisposed = true;
@@ -140,8 +143,6 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     }
 
     private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;
-
-    private Task PollAsync() => RefreshAsync(doubted: null, Longer(MinPause, 10 * RoundTrip));
 
     /// <param name="pause">The least time since the start of the last refresh.</param>
     private Task RefreshAsync(Server? doubted, TimeSpan pause)
@@ -171,7 +172,7 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
             return timer = time.CreateTimer(
                 _ =>
                 {
-                    if (target.TryGetTarget(out var directory)) _ = directory.PollAsync();
+                    if (target.TryGetTarget(out var directory)) directory.Poll();
                     else timer?.Dispose();
                 }, null, first, Period);
     }

@@ -3,6 +3,9 @@ namespace OrleansKv;
 /// <summary>The result of reading a key: found, absent or unavailable.</summary>
 public abstract record ReadResult
 {
+    /// <summary>The result of a get for whose value the node has no memory at present.</summary>
+    internal static readonly ReadResult Overloaded = new Unavailable("Too many large values are being read.");
+
     private ReadResult()
     {
     }

@@ -77,6 +77,9 @@ internal static class ValueJson
         var member = JsonMarshal.GetRawUtf8Value(value);
         if (encoding is null && (type == Value.Json || value.ValueKind != JsonValueKind.String))
             return new(member.ToArray(), type);
+        // Text without escapes already consists of the value's bytes.
+        if (encoding is null && !member.Contains((byte)'\\') && Utf8.IsValid(member))
+            return new(member[1..^1].ToArray(), type);
         return Decode(member, encoding, out var bytes) is { } error ? throw new JsonException(error) : new(bytes, type);
     }
 

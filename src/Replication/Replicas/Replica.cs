@@ -139,6 +139,8 @@ public sealed class Replica : IDisposable
     /// </summary>
     internal TimeSpan? MaxScanDelay { get; init; }
 
+    internal LargeTraffic LargeTraffic { get; } = new();
+
     /// <summary>
     /// An approximate count of consensus requests, which shows whether any arrived between two readings. Concurrent
     /// increments may be lost.
@@ -180,6 +182,7 @@ public sealed class Replica : IDisposable
     internal void Handle(Request request, long configuration, IReplyReceiver receiver, bool isCopy = false)
     {
         Requests++;
+        if (request is Request.Accept accept) LargeTraffic.Add(accept.Entry.Value);
         if (AnswerOrEnqueue(request, configuration, receiver, isCopy) is { } answer) receiver.Receive(Node, answer);
     }
 
@@ -378,6 +381,7 @@ public sealed class Replica : IDisposable
                 return null;
             }
             Register? row = request is Request.OfKey ofKey ? _store.Read(ofKey.Key) : null;
+            LargeTraffic.Add(row?.Entry?.Value);
 
             // A commit between the two reads could pair an erased row with the old floor, or a new entry with the old
             // clear epoch. The reply would then hide a promise or an entry, so read both again.

@@ -58,12 +58,13 @@ internal sealed class DelayJudge(long minimum)
     /// <param name="ofMajority">
     /// The delay within which a majority stays; null if too few nodes are left to tell.
     /// </param>
-    public void Add(long? delay, long? ofMajority)
+    /// <param name="explained">The part of the delay that the load explains.</param>
+    public void Add(long? delay, long? ofMajority, long explained = 0)
     {
         _healthyFor++;
         _unsampledFor = delay is null ? _unsampledFor + 1 : 0;
         if (delay is not { } sample || ofMajority is not { } usual) return;
-        var ratio = sample / Math.Max(minimum, (double)Factor * usual);
+        var ratio = (sample - explained) / Math.Max(minimum, (double)Factor * usual);
         if (_ratios.Count == Window) _ratios.Dequeue();
         _ratios.Enqueue(ratio);
 

@@ -55,6 +55,9 @@ internal sealed class SlowNodeDetector(
     private readonly Dictionary<NodeId, long> _withoutMajority = [];
     private volatile SpeedReport _report = new();
 
+    /// <summary>The microseconds of delay that large values explain in this interval.</summary>
+    private long _explained;
+
     /// <summary>The speed measurements that this node sends to its peers.</summary>
     public SpeedReport Report => _report with { LacksMajority = cluster.Replicas.LacksMajority };
 
@@ -112,6 +115,8 @@ internal sealed class SlowNodeDetector(
                 ? _withoutMajority.GetValueOrDefault(link.Node) + 1
                 : 0;
 
+        _explained = replica.LargeTraffic.TakeExplainedDelay(max: 1000L * cluster.Timing.Suspicion);
+
         // A read that hangs has no duration yet.
         var stuck = replica.Rows.Reads.LongestRunning;
         if (replica.Scans.LongestRunning is var scan && scan >= ScanHangsAfter * Interval) stuck = scan;
@@ -144,7 +149,8 @@ internal sealed class SlowNodeDetector(
             if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * cluster.Timing.Suspicion);
         }
         foreach (var (peer, judge) in _answers)
-            judge.Add(delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer));
+            judge.Add(
+                delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer), _explained);
         return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
     }
 
@@ -157,7 +163,7 @@ internal sealed class SlowNodeDetector(
             if (link.Speed is { } report)
                 others[link.Node] = kind(report).Microseconds is > 0 and var known ? known : AssumedDiskDelay;
         var own = (long?)duration?.TotalMicroseconds;
-        judge.Add(own, OfMajority(others, without: cluster.Self));
+        judge.Add(own, OfMajority(others, without: cluster.Self), _explained);
         return new(judge.IsIdle ? 0 : own ?? kind(_report).Microseconds, judge.IsSlow);
     }
 

@@ -15,6 +15,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>The most clear epochs in which one read is tried. Each concurrent clear costs another try.</summary>
     private const int MaxEpochs = 8;
 
+    /// <summary>The size up to which values need no budget, because the number of requests bounds them.</summary>
+    private const int SmallBytes = 16 * 1024;
+
     /// <summary>
     /// The reply that is counted for a slow peer, which is not asked. If the others disagree, the key's proposer
     /// settles that sooner than the slow peer would.
@@ -45,6 +48,10 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private bool _isOver;
     private ITimer? _timer;
 
+    /// <summary>The size of the large value that this read has charged to its <see cref="Budget"/>; otherwise 0.</summary>
+    private int _charged;
+    private bool _lacksMemory;
+
     private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?>? done)
     {
         _cluster = cluster;
@@ -65,6 +72,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     public TraceParent? Trace { get; private init; } = NodeTraces.Current;
 
+    /// <summary>Bounds the large values that reads hold while they wait for a majority; null: no bound.</summary>
+    private WaitingOperations? Budget { get; init; }
+
     private int Turn { get; init; } = 1;
 
     /// <summary>How many replicas are asked first. The new disks of a joint configuration may lack the key.</summary>
@@ -72,10 +82,12 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     /// <summary>Reads the chosen entry of a key from a majority.</summary>
     /// <param name="owner">Another node, whose grain is to answer if it is active; null: a plain read.</param>
+    /// <param name="budget">If the value does not fit, the result is <see cref="ProvenEntry.Refused"/>.</param>
     /// <returns>Null if the answers prove nothing: use the key's proposer.</returns>
-    public static Task<ProvenEntry?> RunAsync(ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null)
+    public static Task<ProvenEntry?> RunAsync(
+        ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null, WaitingOperations? budget = null)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner };
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner, Budget = budget };
         read.Start();
         return read.Task;
     }
@@ -83,9 +95,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>
     /// Creates a read for the caller to pass to the key's grain on this node. Peers are asked after the grain answers.
     /// </summary>
-    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline)
+    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline, WaitingOperations? budget)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1 };
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1, Budget = budget };
         read.StartTimer();
         return read;
     }
@@ -129,11 +141,21 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             _isByGrain |= isOfGrain;
             _tally.Add(from, reply);
             if (chosen is not null) _tally.Add(chosen);
-            if (_tally.Verdict == ReadVerdict.Open) return false;
+            if (_tally.Verdict == ReadVerdict.Open && TryHold(reply)) return false;
             _isOver = true;
         }
         End();
         return true;
+    }
+
+    /// <summary>Charges a large value to the budget. Its size was not known when the get was admitted.</summary>
+    private bool TryHold(Reply reply)
+    {
+        if (Budget is null || _charged > 0) return true;
+        if (reply is not Reply.ReadAnswer { Entry.Value.Bytes.Length: > SmallBytes and var bytes }) return true;
+        if (Budget.TryEnter(bytes)) _charged = bytes;
+        else _lacksMemory = true;
+        return !_lacksMemory;
     }
 
     private void Start()
@@ -279,7 +301,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private void End()
     {
         _timer?.Dispose();
-        if (_tally.Verdict == ReadVerdict.Chosen)
+        if (_charged > 0) Budget!.Leave(_charged);
+        if (_lacksMemory) _done.SetResult(ProvenEntry.Refused);
+        else if (_tally.Verdict == ReadVerdict.Chosen)
             _done.SetResult(new(_tally.Entry) { Epoch = Epoch, IsByGrain = _isByGrain });
         else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
         else

@@ -17,12 +17,15 @@ namespace OrleansKv.Replication.Operations.Routing;
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
 {
+    private readonly WaitingOperations _values = new(mostBytes: (long)(Limits.WaitingBytes * MemoryLimit.Share / 2));
+
     /// <summary>
     /// Serves a client's get: by a quorum read, or through the owner's proposer if the replicas disagree.
     /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        var read = await AskAsync(key, deadline).OffScheduler();
+        var read = await AskAsync(key, deadline, key.IsVital ? null : _values).OffScheduler();
+        if (ReferenceEquals(read, ProvenEntry.Refused)) return ReadResult.Overloaded;
         cluster.Rounds.CountGet(read is { IsByGrain: true });
         return await operations.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
     }
@@ -48,14 +51,14 @@ internal sealed class KeyReads(
     /// <summary>
     /// Runs the quorum read of a get. Returns the chosen entry, even if locked or expired, or null if none is proven.
     /// </summary>
-    public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline)
+    public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline, WaitingOperations? budget = null)
     {
-        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline);
+        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline, budget: budget);
         var owner = owners.OwnerOf(key);
-        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner);
+        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner, budget);
         if (local.Grains is not { } grains || !UsesGrain(grains, key, out var activeKey))
-            return QuorumRead.RunAsync(cluster, key, deadline);
-        var read = QuorumRead.ForOwnGrain(cluster, key, deadline);
+            return QuorumRead.RunAsync(cluster, key, deadline, budget: budget);
+        var read = QuorumRead.ForOwnGrain(cluster, key, deadline, budget);
         grains.Read(key, activeKey, read);
         return read.Task;
     }

@@ -139,10 +139,12 @@ internal sealed class Coordinator(
 
         // Nothing was locked. Members with a later deadline return to the queue.
         members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-            .ForEach(member => member.SetResult(cluster.Refusals.Explain(isBacklogged ? Backlogged : NotBegun)));
+            .ForEach(member => member.SetResult(isBacklogged ? OutOfTime() : cluster.Refusals.Explain(NotBegun)));
     }
 
-    private WriteResult OutOfTime() => cluster.Refusals.Explain(IsBacklogged ? Backlogged : Starved);
+    /// <summary>Blames overload if all slots are in use. Transactions that wait for one busy key need few.</summary>
+    private WriteResult OutOfTime() =>
+        cluster.Refusals.Explain(IsBacklogged && Slots.Users >= SlotExecution.Slots ? Backlogged : Starved);
 
     /// <summary>
     /// Guesses from this node's replica whether a compared revision is already outdated, which saves locks on contended
