@@ -7,6 +7,7 @@ usage() {
   cat <<'TEXT'
 ./bench.sh [parts] [options]           default: put to start, in an hour and a half; see bench/README.md
   service                              64 callers that share the Orleans client, the HTTP client, or gRPC to etcd
+  overload                             puts at fixed rates above the capacity, a burst and a pause; it needs root
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
   kill                                 a node is killed under load; with etcd, the leader
@@ -120,7 +121,7 @@ if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
 # A service would not be set up like that, so its parts keep the runtime's defaults.
-if [[ ! " ${arguments[*]:-} " =~ " service "|" fleet " ]]; then
+if [[ ! " ${arguments[*]:-} " =~ " service "|" fleet "|" overload " ]]; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
 exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \

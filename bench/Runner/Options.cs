@@ -48,6 +48,9 @@ internal sealed record Options
     /// <summary>Measures both .NET clients beside etcd's gRPC. Runs only when it is named.</summary>
     public const string Service = "service";
 
+    /// <summary>Measures callers that do not wait, beside etcd's gRPC. Runs only when it is named.</summary>
+    public const string Overload = "overload";
+
     private static readonly string[] WithSlowLinks =
         ["put", "get", "one-key", "inserts", "ycsb", Txn, Service, "store", "baseline", "etcd", "etcd-grpc"];
 
@@ -112,7 +115,7 @@ internal sealed record Options
         while (rest.TryDequeue(out var word))
         {
             if (word is Soak or Lists or Fleet or Resp or Cold or Slow or Bulk or Size or Txn or DotNet or Service
-                || AllParts.Contains(word))
+                or Overload || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);
         }

@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Time.Testing;
 
 namespace OrleansKv.Client.Tests;
@@ -53,30 +52,6 @@ public sealed class SlowGatewayTests
         _slow = [_gatewayOf[owners.ForChange(key)!.Value]];
         await GatewayAfterCallAsync();
         Assert.Null(owners.ForChange(key));
-    }
-
-    [Fact]
-    public async Task Silent_addresses_are_neither_awaited_nor_listed_until_they_answer()
-    {
-        IPEndPoint[] all = [.. Enumerable.Range(1, 5).Select(port => new IPEndPoint(IPAddress.Loopback, port))];
-        var hung = new TaskCompletionSource<ProbeResult>();
-        var screening = new GatewayScreening(
-            gateway => gateway.Port <= 2 ? hung.Task : Task.FromResult(ProbeResult.Answers), _time);
-        Assert.Equal(all[2..], await FilterAsync());
-        Assert.Equal(all[2..], await FilterAsync());
-        hung.SetResult(ProbeResult.Answers);
-        Assert.Equal(all, await FilterAsync());
-
-        async Task<IPEndPoint[]> FilterAsync()
-        {
-            var filtering = screening.FilterAsync(all);
-            await Poll.UntilAsync("the list is complete", () =>
-            {
-                _time.Advance(GatewayScreening.MaxLag);
-                return filtering.IsCompleted;
-            });
-            return await filtering;
-        }
     }
 
     private async Task<string> GatewayAfterCallAsync()

@@ -25,6 +25,17 @@ public sealed class DiskReadsTests
     }
 
     [Fact]
+    public void A_read_whose_caller_has_given_up_is_refused_without_using_the_disk()
+    {
+        Begin(2);
+        _reads.Run(answer => answer(10), refusal: -10, _answers.Add, maxQueued: Timeout / 4);
+        _reads.Run(answer => answer(11), refusal: -11, _answers.Add, maxQueued: Timeout);
+        _time.Advance(Timeout / 2);
+        _threads[1]();
+        Assert.Equal([1, -10, 11], _answers);
+    }
+
+    [Fact]
     public void On_a_disk_that_hangs_every_read_is_refused_once_and_no_more_threads_start()
     {
         Begin(3);

@@ -24,6 +24,22 @@ public sealed class LockTests
         Assert.Equal("b", (await a.GetLeaderAsync("job"))!.Value);
     });
 
+    [Theory, InlineData(2.2), InlineData(3.5)]
+    public Task A_lock_is_kept_and_passed_on_while_every_answer_is_late(double late) => World.RunAsync(async world =>
+    {
+        var a = world.Join("a");
+        var b = world.Join("b");
+        var first = await a.AcquireAsync();
+        a.Network = b.Network = _ => new Trip(Back: late);
+        var waiting = b.AcquireAsync();
+        await world.PassAsync(100);
+        Assert.False(first.Lost.IsCancellationRequested);
+        await first.DisposeAsync();
+        await using var second = await waiting;
+        await world.PassAsync(100);
+        Assert.False(second.Lost.IsCancellationRequested);
+    });
+
     /// <summary>Otherwise the lease's first transaction would compare the key with a value that it never had.</summary>
     [Fact]
     public Task The_renewals_of_a_failed_acquisition_do_not_count_for_the_next() => World.RunAsync(async world =>

@@ -118,10 +118,10 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
         string[] bad = [$"{hung.LocalEndpoint}", FreePorts.NextAddress()];
         await Poll.UntilAsync(
             "only the gateways that answer are used",
-            async () => (await ListAsync([.. bad, .. Gateways])).SetEquals(Gateways));
-        Assert.Equal(bad.ToHashSet(), await ListAsync(bad));
+            async () => (await ListAsync([.. bad, .. Gateways], later: [bad[1], .. Gateways])).SetEquals(Gateways));
+        Assert.Equal(bad.ToHashSet(), await ListAsync(bad, later: bad));
 
-        static async Task<HashSet<string>> ListAsync(string[] gateways)
+        static async Task<HashSet<string>> ListAsync(string[] gateways, string[] later)
         {
             await using var services = new ServiceCollection()
                 .AddOrleansClient(client => client.UseGateways(gateways)).BuildServiceProvider();
@@ -129,8 +129,8 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
             var period = services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod;
             Assert.Equal(GatewayAddresses.RefreshPeriod, period);
             var first = await list.GetGateways();
-            await Poll.UntilAsync("later lists have every gateway that does not hang", async () =>
-                !gateways.Skip(1).Except((await list.GetGateways()).Select(gateway => gateway.Authority)).Any());
+            await Poll.UntilAsync("later lists leave out only a gateway that hangs beside good ones", async () =>
+                (await list.GetGateways()).Select(gateway => gateway.Authority).SequenceEqual(later));
             return [.. first.Select(gateway => gateway.Authority)];
         }
     }

@@ -48,6 +48,8 @@ internal sealed class FleetPart(Cluster cluster, Options options)
         await AtBothSizesAsync(Watchers, IdleAsync);
         await AtBothSizesAsync(Watchers, OneChangeAsync);
         await AtBothSizesAsync(Watchers / 5, StartTogetherAsync);
+        await SettleAsync();
+        await StartTogetherAsync(2 * Watchers / 5);
         await AtBothSizesAsync(Watchers / 10, RegistrationAsync);
         await AtBothSizesAsync(Watchers / 20, LockAsync);
         var position = await MissChangesAsync(3 * Watchers);

@@ -1,0 +1,202 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Client.Retrying;
+using OrleansKv.Client.Tests.Support;
+
+namespace OrleansKv.Client.Tests.Overload;
+
+/// <summary>The retry loop of all clients, with attempts that the test answers. docs/retries.md, Overload.</summary>
+public sealed class SendWindowTests
+{
+    private const int Window = SendWindow.InitialPlaces;
+
+    private static readonly Operation Set = new("set", Repetition.InWindow);
+    private static readonly Attempt<int> Done = new Attempt<int>.Answered(1, true);
+    private static readonly Attempt<int> Overloaded = Attempt<int>.NotServed("overloaded", isOverloaded: true);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly Channel<Sent> _sent = Channel.CreateUnbounded<Sent>();
+    private readonly RetryLoop<string> _loop;
+    private int _calls;
+
+    public SendWindowTests() => _loop = new(new(), _time, new UnshuffledRandom());
+
+    private int Unanswered => _sent.Reader.Count;
+
+    [Fact]
+    public async Task A_flood_is_sent_once_each_with_a_bounded_number_in_flight()
+    {
+        var calls = Start(5000);
+        Assert.Equal(Window, Unanswered);
+        var sent = new HashSet<int>();
+        while (sent.Count < calls.Length)
+        {
+            Assert.InRange(Unanswered, 0, _loop.MaxInFlight);
+            Assert.True(sent.Add((await AnswerNextAsync(Done)).Call));
+        }
+        Assert.All(await Task.WhenAll(calls).Soon(), ended => Assert.Null(ended.Error));
+    }
+
+    [Fact]
+    public async Task Large_values_take_more_of_the_window_in_both_directions()
+    {
+        _ = Start(100, Set with { Bytes = 900_000 }, "A");
+        Assert.Equal(5, Drain().Count);
+
+        for (var i = 0; i < 100; i++) await Task.WhenAll(Start(1, Set, "B")[0], AnswerLargeAsync()).Soon();
+        _ = Start(100, Set, "B");
+        Assert.Equal(5, Unanswered);
+
+        Task AnswerLargeAsync() => AnswerNextAsync(Done with { Bytes = 900_000 });
+    }
+
+    [Theory, InlineData(6), InlineData(9.1)]
+    public async Task A_change_whose_turn_comes_too_late_for_an_answer_is_not_sent_and_not_applied(double seconds)
+    {
+        var calls = Start(Window + 10);
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        foreach (var attempt in Drain()) attempt.Answer.SetResult(Done);
+        await Task.WhenAll(calls[..Window]).Soon();
+        _time.Advance(TimeSpan.FromSeconds(10 - seconds));
+
+        foreach (var ended in await Task.WhenAll(calls[Window..]).Soon())
+            Assert.Contains("was not sent", Assert.IsType<WriteResult.NotApplied>(ended.Unanswered).Reason);
+        Assert.Equal(0, Unanswered);
+    }
+
+    [Theory, InlineData(1, false, Window), InlineData(3, false, Window + 9), InlineData(0.1, true, Window + 9)]
+    public async Task The_oldest_call_is_next_until_the_queue_stands(double seconds, bool oneGivesUp, int next)
+    {
+        _ = Start(Window + 10);
+        if (oneGivesUp)
+        {
+            using var impatient = new CancellationTokenSource();
+            var call = CallAsync(Set, ["A"], impatient.Token);
+            await impatient.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.Soon());
+        }
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        Drain()[0].Answer.SetResult(Attempt<int>.NotServed("no majority", isOverloaded: false));
+        Assert.Equal(next, (await NextAsync()).Call);
+    }
+
+    [Fact]
+    public void The_retry_of_a_lost_answer_goes_first()
+    {
+        var queue = new WaitingCalls();
+        WaitingCall[] calls = [Call(isInDoubt: false), Call(isInDoubt: true), Call(isInDoubt: false)];
+        foreach (var call in calls) queue.Add(call);
+        Assert.Same(calls[1], queue.Take(TimeSpan.Zero, needed: TimeSpan.Zero));
+
+        static WaitingCall Call(bool isInDoubt) =>
+            new(0, TimeSpan.Zero, TimeSpan.FromSeconds(10), TimeSpan.Zero) { IsInDoubt = isInDoubt };
+    }
+
+    [Fact]
+    public void A_full_window_holds_up_neither_another_node_nor_the_renewal_of_a_lock()
+    {
+        _ = Start(1000);
+        Drain();
+        _ = Start(1, Operation.Change("set", "locks/new/holder", Put(Condition.Absent), null));
+        Assert.Equal(0, Unanswered);
+        _ = Start(1, Set, "B");
+        foreach (var key in (string[])["locks/a/b/holder", "cluster/shop/members", "cluster/shop/leases/S1"])
+            _ = Start(1, Operation.Change("set", key, Put(Condition.Exists), null));
+        Assert.Equal(4, Unanswered);
+
+        static Change Put(Condition condition) => Change.Set(default, Value.FromText("v"), condition);
+    }
+
+    [Fact]
+    public void Refusals_pause_their_places_and_shrink_the_window_and_answers_restore_it()
+    {
+        var window = new SendWindow(256, isFixed: false, _time);
+        Assert.Equal(Window, RoundTrip(window, _ => Overloaded));
+        Assert.Equal(0, RoundTrip(window, _ => Done));
+        _time.Advance(SendWindow.Rest);
+        Assert.Equal(SendWindow.MinPlaces, RoundTrip(window, _ => Done));
+
+        // This call never gets a turn, so the window stays in demand.
+        _time.Advance(TimeSpan.FromSeconds(5));
+        while (window.TryEnter(0) > 0) continue;
+        _ = window.WaitAsync(0, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), isInDoubt: false, default);
+        window.Return(SendWindow.MinPlaces);
+        var sizes = Enumerable.Range(0, 8).Select(_ => RoundTrip(window, i => i % 20 == 0 ? null : Done)).ToList();
+        Assert.Equal(256, sizes.Max());
+    }
+
+    [Fact]
+    public void Late_renewals_do_not_shrink_their_window()
+    {
+        var window = new SendWindow(256, isFixed: true, _time);
+        RoundTrip(window, _ => Done, seconds: 4);
+        Assert.Equal(256, RoundTrip(window, _ => Done));
+    }
+
+    [Fact]
+    public async Task An_overloaded_node_is_passed_over_for_an_idle_one_but_not_for_a_congested_one()
+    {
+        var attempts = new List<string>();
+        _ = RefusedEverywhereAsync();
+        Assert.Equal(["A", "B"], attempts);
+        _ = RefusedEverywhereAsync();
+        Assert.Equal(["A", "B", "A"], attempts);
+
+        // C alone refuses everything, so the calls that wait for it move to D.
+        var calls = Start(1000, Set, "C", "D");
+        foreach (var attempt in Drain()) attempt.Answer.SetResult(Overloaded);
+        for (var i = 0; i < calls.Length; i++)
+        {
+            if (i == Window) _time.Advance(SendWindow.Rest);
+            Assert.Equal("D", (await AnswerNextAsync(Done)).Node);
+        }
+
+        Task RefusedEverywhereAsync() => _loop.RunAsync<int>(Set, ["A", "B"], (node, _, _) =>
+        {
+            lock (attempts) attempts.Add(node);
+            return Task.FromResult(Overloaded);
+        }, default);
+    }
+
+    /// <summary>Fills the window, and ends each attempt; null stands for a canceled one.</summary>
+    /// <returns>How many attempts fitted.</returns>
+    private static int RoundTrip(SendWindow window, Func<int, Attempt<int>?> end, double seconds = 0.01)
+    {
+        var count = 0;
+        while (window.TryEnter(0) > 0) count++;
+        for (var i = 0; i < count; i++) window.Leave(1, end(i), TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(10));
+        return count;
+    }
+
+    private Task<RetryResult<int>>[] Start(int count, Operation? operation = null, params string[] nodes) =>
+        [.. Enumerable.Range(0, count).Select(_ => CallAsync(operation ?? Set, nodes is [] ? ["A"] : nodes, default))];
+
+    private Task<RetryResult<int>> CallAsync(Operation operation, string[] nodes, CancellationToken cancellation)
+    {
+        var call = _calls++;
+        return _loop.RunAsync<int>(operation, nodes, (node, _, _) =>
+        {
+            var attempt = new Sent(call, node, new());
+            _sent.Writer.TryWrite(attempt);
+            return attempt.Answer.Task;
+        }, cancellation);
+    }
+
+    private List<Sent> Drain()
+    {
+        var all = new List<Sent>();
+        while (_sent.Reader.TryRead(out var attempt)) all.Add(attempt);
+        return all;
+    }
+
+    private Task<Sent> NextAsync() => _sent.Reader.ReadAsync().AsTask().Soon();
+
+    private async Task<Sent> AnswerNextAsync(Attempt<int> answer)
+    {
+        var attempt = await NextAsync();
+        attempt.Answer.SetResult(answer);
+        return attempt;
+    }
+
+    private sealed record Sent(int Call, string Node, TaskCompletionSource<Attempt<int>> Answer);
+}

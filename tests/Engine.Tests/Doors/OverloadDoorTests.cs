@@ -1,0 +1,92 @@
+using OrleansKv.Client;
+
+namespace OrleansKv.Engine.Tests.Doors;
+
+/// <summary>Every door is subject to the node's limits. docs/retries.md, Overload.</summary>
+[Collection(nameof(DoorNode))]
+public sealed class OverloadDoorTests(DoorNode node) : IDisposable
+{
+    private static readonly Value Text = Value.FromText("v");
+
+    private readonly List<Reservation> _others = [];
+
+    private Admission Admission => node.Engine.Admission;
+
+    public void Dispose() => EndOverload();
+
+    [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
+    public async Task A_full_node_renews_locks_refuses_all_else_and_serves_it_afterward(string door)
+    {
+        var client = ClientOf(door);
+        var key = $"overload/{door}";
+        var holder = $"locks/{key}/holder";
+        var revision = await client.SetStringAsync(holder, "me");
+        await FillAsync();
+        (await client.TrySetAsync(holder, Text, WriteOptions.IfRevision(revision))).OrThrow(holder);
+        Assert.Equal("v", await client.GetStringAsync(holder));
+
+        var refused = Admission.Refused;
+        Task[] calls =
+        [
+            client.IncrementAsync(key), client.GetStringAsync(key), client.GetHistoryAsync(key),
+            client.ListPageAsync(new(key, null, 10)), client.PushAsync($"{key}/", Text),
+            client.TransactAsync(new Transaction().Then(new BatchOperation.Increment(key, 1))),
+        ];
+        await Poll.UntilAsync("the calls are refused", () => Admission.Refused >= refused + calls.Length);
+        Assert.DoesNotContain(calls, call => call.IsCompleted);
+        EndOverload();
+        await Task.WhenAll(calls).Soon();
+        Assert.Equal("2", await client.GetStringAsync(key));
+    }
+
+    [Theory, Tier(2), InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded"), InlineData("Redis")]
+    public async Task A_change_that_is_refused_until_its_deadline_is_not_applied(string door)
+    {
+        var set = new BatchOperation.Set($"refused/{door}", Text);
+        Assert.Equal(Door.Done, await node.Open(door).RunAsync(set));
+        var refused = Admission.Refused;
+        await FillAsync();
+        Assert.Equal(Door.Unavailable, await node.Open(door).RunAsync(set, TimeSpan.FromSeconds(3)));
+        Assert.True(Admission.Refused > refused);
+    }
+
+    [Fact]
+    public async Task A_canceled_call_keeps_its_place_until_its_work_ends()
+    {
+        var work = new TaskCompletionSource();
+        node.Store.BeforeNextChange = () => work.Task;
+        using var impatient = new CancellationTokenSource();
+        var calls = new AdmittedCalls(node.Engine, new(Grant.Everything("the test"), DoorRules.Default));
+        var change = calls.ChangeAsync(Key.From("canceled"), Change.Set(default, Text), impatient.Token).AsTask();
+        await impatient.CancelAsync();
+        work.SetResult();
+        Assert.IsType<WriteResult.Committed>((await change.Soon()).OrThrow());
+    }
+
+    [Fact]
+    public async Task A_large_answer_over_Orleans_needs_memory_and_frees_it_when_it_is_sent()
+    {
+        var client = ClientOf("Orleans");
+        await client.SetBytesAsync("large answer", new byte[900_000]);
+        await Poll.UntilAsync("the node is idle", () => Admission.Bytes == 0);
+        var refused = Admission.Refused;
+        _others.Add(Admission.TryEnter(null)!);
+        _others[0].Take(node.Engine.Options.MaxRequestBytes);
+        var get = client.TryGetAsync("large answer");
+        await Poll.UntilAsync("the get is refused", () => Admission.Refused > refused);
+        EndOverload();
+        Assert.IsType<ReadResult.Found>(await get.Soon());
+        Assert.InRange(Admission.Bytes, 0, EngineLimits.SmallValue);
+    }
+
+    private IKeyValueClient ClientOf(string door) => ((ClientDoor)node.Open(door)).Client;
+
+    /// <summary>Takes every place for requests, including the reserve for clients that have few.</summary>
+    private async Task FillAsync()
+    {
+        await Poll.UntilAsync("the node is idle", () => Admission.Requests.Count == 0);
+        while (Admission.TryEnter(null, new(null, $"{_others.Count}")) is { } room) _others.Add(room);
+    }
+
+    private void EndOverload() => _others.ForEach(room => room.Dispose());
+}
