@@ -9,10 +9,14 @@ internal sealed class StoreCalls
 {
     private const string Transport = "orleans";
 
-    /// <summary>The most calls in flight: as many as one node admits by default. They share a few connections.</summary>
+    /// <summary>
+    /// The most calls in flight: as many as one node admits by default. They share a few connections.
+    /// </summary>
     private const int InFlight = 1024;
 
-    /// <summary>The least time between two moves away from an overloaded gateway. The others may be no better.</summary>
+    /// <summary>
+    /// The least time between two moves away from an overloaded gateway. The others may be no better.
+    /// </summary>
     private static readonly TimeSpan MovePause = TimeSpan.FromSeconds(10);
 
     private static readonly string[] Cluster = ["the cluster"];

@@ -35,7 +35,7 @@ internal sealed class HostedNode : IAsyncDisposable
         Engine = NodeEnvironment.NewEngine(
             Replica, setup.Limits, setup.Logs.CreateLogger(AuditLog.Category),
             hasTokens: options.Certificates is not null);
-        Engine.Admission.Logger = setup.Log;
+        Engine.Admission.Warn = refused => Log.Overloaded(setup.Log, options.Node, refused);
         Engine.Access.TrustsNode = TrustsNode;
         Backups = new(options, Replica, Engine, setup.Log);
         Http = setup.Hosts is { } hosts ? new(options, Replica, Engine, hosts, setup.Logs, setup.Log) : null;

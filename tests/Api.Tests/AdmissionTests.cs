@@ -27,8 +27,8 @@ public sealed class AdmissionTests
 
         await leaving.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        await _store.Hanging.Cancelled.WaitAsync(Patience);
-        _store.Hanging = null;
+        (await node.SendAsync("PUT", "/k", null)).IsProblem(503, "overloaded");
+        _store.Hanging.End();
         await Poll.UntilAsync("a read is admitted", async () => (await node.SendAsync("GET", "/k")).Status == 404);
     }
 

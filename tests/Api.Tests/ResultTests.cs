@@ -120,7 +120,7 @@ public sealed class ResultTests : ApiTest
     }
 
     [Fact]
-    public async Task A_read_is_canceled_when_its_client_disconnects()
+    public async Task A_read_keeps_its_request_open_when_its_client_disconnects()
     {
         _store.Hanging = new();
         using var patience = new CancellationTokenSource();
@@ -128,7 +128,9 @@ public sealed class ResultTests : ApiTest
         await _store.Hanging.Begun.Soon();
         await patience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => read);
-        await _store.Hanging.Cancelled.Soon();
+        Assert.False(_store.Hanging.CanBeAbandoned);
+        _store.Hanging.End();
+        (await GetAsync("/k")).Is(404);
         Assert.Empty(Node.Log.Errors);
     }
 

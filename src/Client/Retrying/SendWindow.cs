@@ -15,10 +15,14 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// <summary>The first size of the window. Over HTTP, that many connections may be opened together.</summary>
     public const int InitialPlaces = 128;
 
-    /// <summary>The smallest size of the window. A node admits about twice as many changes, however slow it is.</summary>
+    /// <summary>
+    /// The smallest size of the window. A node admits about twice as many changes, however slow it is.
+    /// </summary>
     public const int MinPlaces = 32;
 
-    /// <summary>How many attempts fit into the window whatever their size, so that one cannot block all others.</summary>
+    /// <summary>
+    /// How many attempts fit into the window whatever their size, so that one cannot block all others.
+    /// </summary>
     private const int MinAttempts = 4;
 
     private const int BytesPerPlace = 32 * 1024;
@@ -37,7 +41,9 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// </summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
-    /// <summary>The round trip from which a failed attempt is a sign of congestion. Nodes aim to stay below it.</summary>
+    /// <summary>
+    /// The round trip from which a failed attempt is a sign of congestion. Nodes aim to stay below it.
+    /// </summary>
     private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long after a sign of congestion the window may again double with each round trip.</summary>

@@ -1,6 +1,8 @@
 namespace OrleansKv.Client.Retrying;
 
-/// <summary>A call that waits for room in a <see cref="SendWindow"/>. Its result is its places; 0 if it got none.</summary>
+/// <summary>
+/// A call that waits for room in a <see cref="SendWindow"/>. Its result is its places; 0 if it got none.
+/// </summary>
 /// <param name="since">When the wait began. All times are on the clock of the window.</param>
 /// <param name="deadline">When the call must have ended.</param>
 /// <param name="reserve">The least time before the deadline at which the call is still sent.</param>
@@ -41,7 +43,9 @@ internal sealed class WaitingCalls
     /// <summary>The wait from which the queue stands, unless a third of the call's time is less.</summary>
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(3);
 
-    /// <summary>For how long the queue stands after a caller has given up, which may be long before its deadline.</summary>
+    /// <summary>
+    /// For how long the queue stands after a caller has given up, which may be long before its deadline.
+    /// </summary>
     private static readonly TimeSpan AfterGivingUp = TimeSpan.FromSeconds(1);
 
     /// <summary>All calls, including those that are too late to be sent and only wait for their expiry.</summary>

@@ -1,8 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Threading.RateLimiting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OrleansKv.Engine;
 
@@ -48,8 +46,8 @@ public sealed class Admission : IDisposable
     /// <summary>The number of requests so far whose clients were told that the node is overloaded.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Gets a warning once a minute while requests are refused.</summary>
-    public ILogger Logger { get; set; } = NullLogger.Instance;
+    /// <summary>Called with <see cref="Refused"/> once a minute while requests are refused.</summary>
+    public Action<long>? Warn { get; set; }
 
     internal RequestSlots Requests { get; }
 
@@ -87,7 +85,7 @@ public sealed class Admission : IDisposable
         var warnedAt = Volatile.Read(ref _warnedAt);
         if (refused > 1 && _clock.GetElapsedTime(warnedAt) < WarningPeriod) return;
         if (Interlocked.CompareExchange(ref _warnedAt, _clock.GetTimestamp(), warnedAt) == warnedAt)
-            Log.Overloaded(Logger, refused);
+            Warn?.Invoke(refused);
     }
 
     /// <summary>Admits a request if the node has capacity for it.</summary>

@@ -10,10 +10,4 @@ internal static partial class Log
 
     [LoggerMessage(291, LogLevel.Information, "Requested by {Caller}: {Action}")]
     public static partial void Requested(ILogger log, string caller, string action);
-
-    [LoggerMessage(
-        292, LogLevel.Warning,
-        "This node is overloaded, and refuses some requests ({Refused} since its start). They change nothing, and "
-        + "can be retried. If this lasts, reduce the load, or give the nodes more processors or faster disks")]
-    public static partial void Overloaded(ILogger log, long refused);
 }

@@ -76,4 +76,9 @@ internal static partial class Log
         "{Node} has a heap of only {HeapMiB} MiB, and may run out of memory under load: give it a limit of at least"
         + " 512 MiB, of which .NET uses three quarters")]
     public static partial void LittleMemory(ILogger log, NodeId node, long heapMiB);
+
+    [LoggerMessage(136, LogLevel.Warning,
+        "{Node} is overloaded, and refuses some requests ({Refused} since its start). They change nothing, and can be"
+        + " retried. If this lasts, reduce the load, or give the nodes more processors or faster disks")]
+    public static partial void Overloaded(ILogger log, NodeId node, long refused);
 }

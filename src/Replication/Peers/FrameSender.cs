@@ -30,7 +30,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     /// <summary>
     /// The most bytes that may wait. Further messages are dropped, and the peer catches up later.
     /// </summary>
-    private const int MaxWaiting = 32 * 1024 * 1024;
+    private static readonly int MaxWaiting = (int)(32 * 1024 * 1024 * Math.Max(0.5, MemoryLimit.Share));
 
     /// <summary>A buffer that has grown beyond this is released after it is sent.</summary>
     private const int KeptBuffer = 4 * 1024 * 1024;

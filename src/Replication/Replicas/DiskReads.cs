@@ -37,7 +37,7 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
     /// <param name="read">Reads the disk, and passes the result to its argument. It must not throw.</param>
     /// <param name="refusal">The result if the queue is full, or the read times out.</param>
     /// <param name="done">Called exactly once, on any thread.</param>
-    /// <param name="maxQueued">How long the read may wait for its turn, if its caller gives up sooner than most.</param>
+    /// <param name="maxQueued">How long the read may wait for its turn, if its caller gives up early.</param>
     public void Run<T>(Action<Action<T>> read, T refusal, Action<T> done, TimeSpan? maxQueued = null)
     {
         var pending = new PendingRead<T>(read, refusal, done) { QueuedAt = time.GetTimestamp(), MaxQueued = maxQueued };

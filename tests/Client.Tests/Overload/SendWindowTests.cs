@@ -164,7 +164,8 @@ public sealed class SendWindowTests
     {
         var count = 0;
         while (window.TryEnter(0) > 0) count++;
-        for (var i = 0; i < count; i++) window.Leave(1, end(i), TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(10));
+        for (var i = 0; i < count; i++)
+            window.Leave(1, end(i), TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(10));
         return count;
     }
 

@@ -20,7 +20,7 @@ public sealed class ScriptedStore : IKeyValueStore
 
     public Exception? Failure { get; set; }
 
-    /// <summary>While set, a read hangs until its caller disconnects.</summary>
+    /// <summary>While set, a read hangs until the test ends it.</summary>
     public HangingRead? Hanging { get; set; }
 
     /// <summary>Changes and listings wait for it.</summary>
@@ -65,17 +65,19 @@ public sealed class HangingRead
     private const TaskCreationOptions Elsewhere = TaskCreationOptions.RunContinuationsAsynchronously;
 
     private readonly TaskCompletionSource _begun = new(Elsewhere);
-    private readonly TaskCompletionSource _cancelled = new(Elsewhere);
+    private readonly TaskCompletionSource _ended = new(Elsewhere);
 
     public Task Begun => _begun.Task;
 
-    public Task Cancelled => _cancelled.Task;
+    /// <summary>Whether the read's caller would stop waiting for it if the client left.</summary>
+    public bool CanBeAbandoned { get; private set; }
 
-    public async Task WaitAsync(CancellationToken cancellationToken)
+    public void End() => _ended.SetResult();
+
+    public Task WaitAsync(CancellationToken cancellationToken)
     {
-        using var registration = cancellationToken.Register(_cancelled.SetResult);
-        _begun.SetResult();
-        await _cancelled.Task;
-        cancellationToken.ThrowIfCancellationRequested();
+        CanBeAbandoned = cancellationToken.CanBeCanceled;
+        _begun.TrySetResult();
+        return _ended.Task.WaitAsync(cancellationToken);
     }
 }

@@ -38,7 +38,8 @@ internal sealed class OverloadPart(Options options)
         if (options.Systems.Contains(Clusters.EtcdGrpc)) await MeasureEtcdAsync();
         var folder = Directory.CreateDirectory(Path.Combine(options.IsQuick ? options.Home : options.Root, "docs"));
         var path = Path.Combine(folder.FullName, "overload.svg");
-        (double, string)[] ticks = [.. Enumerable.Range(0, (int)Factors[^1] + 1).Select(i => (i / Factors[^1], $"{i}"))];
+        (double, string)[] ticks =
+            [.. Enumerable.Range(0, (int)Factors[^1] + 1).Select(i => (i / Factors[^1], $"{i}"))];
         await File.WriteAllTextAsync(
             path, Chart.Svg([new("Good puts a second", "offered load, as a multiple of the capacity", ticks, _lines)]));
         Console.WriteLine($"written to {path}");

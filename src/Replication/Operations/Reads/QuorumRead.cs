@@ -48,7 +48,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private bool _isOver;
     private ITimer? _timer;
 
-    /// <summary>The size of the large value that this read has charged to its <see cref="Budget"/>; otherwise 0.</summary>
+    /// <summary>
+    /// The size of the large value that this read has charged to its <see cref="Budget"/>; otherwise 0.
+    /// </summary>
     private int _charged;
     private bool _lacksMemory;
 

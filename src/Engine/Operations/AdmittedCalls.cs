@@ -61,7 +61,9 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
 
     private static long BytesOf(Value? value) => value?.Bytes.Length ?? 0;
 
-    /// <summary>Whether there is memory for an answer. One that exceeds the whole budget must not wait forever.</summary>
+    /// <summary>
+    /// Whether there is memory for an answer. One that exceeds the whole budget must not wait forever.
+    /// </summary>
     private static bool Fits(Reservation room, long bytes) => room.TryTake(Math.Min(bytes, Limits.ValueBytes));
 
     private Caller In(Reservation room) => caller with { Reservation = room };
