@@ -117,6 +117,23 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
     }
 
+    [Theory]
+    [InlineData(ActivationBudget.FloodPerSecond - 30, ActivationBudget.PerSecond)]
+    [InlineData(3 * ActivationBudget.FloodPerSecond, 0)]
+    public void A_lasting_flood_of_idle_keys_activates_no_grains_until_it_ends(int perSecond, int activations)
+    {
+        ActivationsInOneSecond();
+        Assert.Equal(activations, ActivationsInOneSecond());
+        _bench.Pass(500);
+        Assert.True(_proposers.Activations.TryTake());
+
+        int ActivationsInOneSecond() => Enumerable.Range(0, 100).Sum(_ =>
+        {
+            _bench.Pass(10);
+            return Enumerable.Range(0, perSecond / 100).Count(_ => _proposers.Activations.TryTake());
+        });
+    }
+
     [Fact]
     public async Task First_changes_call_their_grains_within_a_budget_that_refills_up_to_one_second()
     {

@@ -88,6 +88,10 @@ public sealed record ClusterContext
 
     public WaitingOperations Waiting { get; } = new(mostBytes: (long)(Limits.WaitingBytes * MemoryLimit.Share));
 
+    /// <summary>Bounds the large values that clients' reads hold while they wait for a majority.</summary>
+    internal WaitingOperations LargeReads { get; } =
+        new(mostBytes: (long)(Limits.WaitingBytes * MemoryLimit.Share / 2));
+
     public RoundCounts Rounds { get; } = new();
 
     internal ClockSteps Steps { get; }

@@ -15,9 +15,6 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>The most clear epochs in which one read is tried. Each concurrent clear costs another try.</summary>
     private const int MaxEpochs = 8;
 
-    /// <summary>The size up to which values need no budget, because the number of requests bounds them.</summary>
-    private const int SmallBytes = 16 * 1024;
-
     /// <summary>
     /// The reply that is counted for a slow peer, which is not asked. If the others disagree, the key's proposer
     /// settles that sooner than the slow peer would.
@@ -154,7 +151,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private bool TryHold(Reply reply)
     {
         if (Budget is null || _charged > 0) return true;
-        if (reply is not Reply.ReadAnswer { Entry.Value.Bytes.Length: > SmallBytes and var bytes }) return true;
+        if (reply is not Reply.ReadAnswer { Entry.Value.Bytes.Length: > HeldValues.SmallBytes and var bytes })
+            return true;
         if (Budget.TryEnter(bytes)) _charged = bytes;
         else _lacksMemory = true;
         return !_lacksMemory;

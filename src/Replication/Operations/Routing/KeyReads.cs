@@ -17,14 +17,12 @@ namespace OrleansKv.Replication.Operations.Routing;
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
 {
-    private readonly WaitingOperations _values = new(mostBytes: (long)(Limits.WaitingBytes * MemoryLimit.Share / 2));
-
     /// <summary>
     /// Serves a client's get: by a quorum read, or through the owner's proposer if the replicas disagree.
     /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        var read = await AskAsync(key, deadline, key.IsVital ? null : _values).OffScheduler();
+        var read = await AskAsync(key, deadline, key.IsVital ? null : cluster.LargeReads).OffScheduler();
         if (ReferenceEquals(read, ProvenEntry.Refused)) return ReadResult.Overloaded;
         cluster.Rounds.CountGet(read is { IsByGrain: true });
         return await operations.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);

@@ -131,7 +131,7 @@ internal sealed class Coordinator(
         var lastStart = new Deadline(deadline.Milliseconds - needed);
         var canBegin = await cluster.WaitForClocksAsync(deadline) is not null && !cluster.Clock.IsPast(lastStart);
         var policies = canBegin ? await cluster.GetPoliciesAsync(deadline) : null;
-        if (policies is not null && await Slots.TakeAsync(lastStart, deadline) is { } slot)
+        if (policies is not null && await Slots.TakeAsync(deadline, lastStart) is { } slot)
         {
             await new GroupExecution(cluster, ownerClient, Slots, slot, group, policies).RunAsync(deadline);
             return;

@@ -23,6 +23,9 @@ internal sealed class InstantRead(
     /// <summary>How many keys are read in parallel to find an earlier attempt: each value may have 1 MiB.</summary>
     private const int SearchedTogether = 8;
 
+    private static readonly WriteResult NoMemory =
+        new WriteResult.NotApplied("Too many large values are being read.") { Cause = Cause.Overloaded };
+
     /// <summary>Tries to decide a transaction without locks.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
     /// <param name="first">The states from which the further keys of the plan were named.</param>
@@ -32,11 +35,13 @@ internal sealed class InstantRead(
     {
         var began = cluster.Clock.Now;
         KeyState[]? before = null;
+        using var held = new HeldValues(cluster.LargeReads);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
             var proven = await ProveTogetherAsync(plan, known);
             if (proven is null) return TransactionRules.TooMuchRead(plan);
+            if (!held.TryHold(proven.Sum(read => read?.Entry?.Value?.Bytes.Length ?? 0L))) return NoMemory;
             var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
             if (got.Contains(null)) return new WriteResult.NotApplied(Refusals.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));

@@ -32,11 +32,11 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     public int Users => _turns.Count;
 
     /// <summary>Waits for a free commit-record key, and first cleans it up if its content is not known.</summary>
-    /// <param name="lastStart">Ends the wait for a free key.</param>
+    /// <param name="lastStart">Ends the wait for a free key before the deadline.</param>
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
-    public async ValueTask<SlotLease?> TakeAsync(Deadline lastStart, Deadline deadline)
+    public async ValueTask<SlotLease?> TakeAsync(Deadline deadline, Deadline? lastStart = null)
     {
-        if (await EnterAsync(lastStart) is not { } turn) return null;
+        if (await EnterAsync(lastStart ?? deadline) is not { } turn) return null;
         SlotExecution slot;
         lock (_free)
         {
