@@ -30,7 +30,7 @@ internal sealed class JsonBody
     [ThreadStatic]
     private static JsonBody? _spare;
 
-    private readonly ArrayBufferWriter<byte> _bytes = new(1024);
+    private readonly AnswerBuffer _bytes = new();
 
     private JsonBody() => Writer = new(_bytes, Options);
 
@@ -77,16 +77,18 @@ internal sealed class JsonBody
         var response = context.Response;
         response.ContentType = mediaType;
         response.Headers.XContentTypeOptions = "nosniff";
-        response.ContentLength = _bytes.WrittenCount;
+        response.ContentLength = _bytes.Length;
         if (context.Request.Method != "HEAD")
-            await SlowClients.SendAsync(context, _bytes.WrittenMemory);
+        {
+            for (var i = 0; i < _bytes.Earlier.Count; i++) await SlowClients.SendAsync(context, _bytes.Earlier[i]);
+            await SlowClients.SendAsync(context, _bytes.Last);
+        }
         Return();
     }
 
     private void Return()
     {
-        if (_bytes.Capacity > ApiLimits.KeptBuffer) return;
-        _bytes.ResetWrittenCount();
+        if (!_bytes.TryReset()) return;
         Writer.Reset();
         _spare = this;
     }

@@ -59,7 +59,9 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     {
         if (IsFull) return new(new Refusal.AnswerTooLong());
         var read = await engine.GetAsync(caller, key, Consistency.Linearizable, cancellation);
-        return new(read.Value is ReadResult.Found found ? NoRoom(found.Value) : read.Refusal, Read: read.Value);
+        var refusal = read.Value is ReadResult.Found found ? NoRoom(found.Value) : read.Refusal;
+        // A value for which there is no memory must not stay in the results.
+        return refusal is null ? new(null, Read: read.Value) : new(refusal);
     }
 
     /// <summary>

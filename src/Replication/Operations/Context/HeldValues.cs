@@ -1,33 +1,44 @@
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// One read's share of <see cref="ClusterContext.LargeReads"/>. The size of its values was not known when the read was
-/// admitted. Not thread-safe.
+/// The share of <see cref="ClusterContext.LargeReads"/> that one get or transaction holds. The size of its values was
+/// not known when the read was admitted.
 /// </summary>
-internal sealed class HeldValues(WaitingOperations budget) : IDisposable
+internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposable
 {
     /// <summary>The size up to which values need no budget, because the number of requests bounds them.</summary>
-    public const int SmallBytes = 16 * 1024;
+    private const int SmallBytes = 16 * 1024;
 
     /// <summary>The most that one read is charged, so that it fits into the smallest budget.</summary>
     private const int MaxBytes = 8 * Limits.ValueBytes;
 
+    private readonly Lock _gate = new();
+    private long _seen;
     private int _charged;
 
-    /// <summary>Charges the values to the budget, unless this read has been charged already.</summary>
-    /// <returns>False if they do not fit, and the read must be refused.</returns>
-    public bool TryHold(long bytes)
+    /// <summary>Whether a value did not fit, so that the read must be refused.</summary>
+    public bool IsRefused { get; private set; }
+
+    /// <summary>
+    /// Notes a value. Once the values are no longer small, the read is charged as if all its keys had such a value.
+    /// Reads that were charged key by key could each get a part of the budget, and none enough.
+    /// </summary>
+    public bool TryHold(Value? value)
     {
-        if (_charged > 0 || bytes <= SmallBytes) return true;
-        var charge = (int)Math.Min(bytes, MaxBytes);
-        if (!budget.TryEnter(charge)) return false;
-        _charged = charge;
-        return true;
+        var bytes = value?.Bytes.Length ?? 0;
+        lock (_gate)
+        {
+            _seen += bytes;
+            if (IsRefused || _charged > 0 || _seen <= SmallBytes) return !IsRefused;
+            var charge = (int)Math.Min((long)bytes * keys, MaxBytes);
+            if (budget.TryEnter(charge)) _charged = charge;
+            else IsRefused = true;
+            return !IsRefused;
+        }
     }
 
     public void Dispose()
     {
         if (_charged > 0) budget.Leave(_charged);
-        _charged = 0;
     }
 }

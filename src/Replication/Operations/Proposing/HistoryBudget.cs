@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
 {
     private static readonly WriteResult Busy =
-        new WriteResult.NotApplied("Too many keys with large histories are being changed at the same time.");
+        new WriteResult.NotApplied("Too many keys with large values or histories are being changed at the same time.");
 
     /// <summary>The total size of large entries that may be written concurrently. Further keys wait.</summary>
     private const int MaxBytes = 3 * Limits.ValueBytes;
@@ -38,7 +38,8 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     public Turn? Join(Key key, ProposerCall call)
     {
         if (call.Step is LockStep.Release || call.Change is { IsOutcomeLookup: true }) return null;
-        if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps) return null;
+        if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps && !IsUncounted(key, call))
+            return null;
         if (own.TryReadLocal(key) is not { Lock: null, Bytes: > SmallEntry } held) return null;
         lock (_gate)
         {
@@ -67,6 +68,13 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
             Leave(turn, hasBegun);
         }
     }
+
+    /// <summary>
+    /// Whether a small request, such as a lock, a touch or a delete, could load a large value without a budget.
+    /// Only a node with little memory looks, because that costs every change a read.
+    /// </summary>
+    private static bool IsUncounted(Key key, ProposerCall call) =>
+        MemoryLimit.Share < 1 && !key.IsVital && call.Change?.Value is not { Bytes.Length: > SmallEntry };
 
     private async Task<bool> BeginsAsync(Turn turn, Deadline latest)
     {

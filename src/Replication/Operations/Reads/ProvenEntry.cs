@@ -6,11 +6,6 @@ namespace OrleansKv.Replication.Operations.Reads;
 /// <param name="Entry">The chosen entry; null if the key is proven to have none.</param>
 public sealed record ProvenEntry(Entry? Entry)
 {
-    /// <summary>
-    /// Proves nothing: the read was given a budget, and its value did not fit. Compare it by reference.
-    /// </summary>
-    internal static readonly ProvenEntry Refused = new(Entry: null);
-
     /// <summary>The clear epoch in which the entry was proven.</summary>
     public long Epoch { get; init; } = Entry?.Epoch ?? 0;
 

@@ -45,12 +45,6 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private bool _isOver;
     private ITimer? _timer;
 
-    /// <summary>
-    /// The size of the large value that this read has charged to its <see cref="Budget"/>; otherwise 0.
-    /// </summary>
-    private int _charged;
-    private bool _lacksMemory;
-
     private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?>? done)
     {
         _cluster = cluster;
@@ -71,8 +65,8 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     public TraceParent? Trace { get; private init; } = NodeTraces.Current;
 
-    /// <summary>Bounds the large values that reads hold while they wait for a majority; null: no bound.</summary>
-    private WaitingOperations? Budget { get; init; }
+    /// <summary>The memory for the value. If it does not fit, the read ends without a proof. Null: no limit.</summary>
+    private HeldValues? Held { get; init; }
 
     private int Turn { get; init; } = 1;
 
@@ -81,12 +75,11 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     /// <summary>Reads the chosen entry of a key from a majority.</summary>
     /// <param name="owner">Another node, whose grain is to answer if it is active; null: a plain read.</param>
-    /// <param name="budget">If the value does not fit, the result is <see cref="ProvenEntry.Refused"/>.</param>
     /// <returns>Null if the answers prove nothing: use the key's proposer.</returns>
     public static Task<ProvenEntry?> RunAsync(
-        ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null, WaitingOperations? budget = null)
+        ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null, HeldValues? held = null)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner, Budget = budget };
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner, Held = held };
         read.Start();
         return read.Task;
     }
@@ -94,9 +87,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>
     /// Creates a read for the caller to pass to the key's grain on this node. Peers are asked after the grain answers.
     /// </summary>
-    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline, WaitingOperations? budget)
+    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline, HeldValues? held)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1, Budget = budget };
+        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1, Held = held };
         read.StartTimer();
         return read;
     }
@@ -138,24 +131,16 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             if (_isOver) return true;
             _asked = _asked.With(from);
             _isByGrain |= isOfGrain;
-            _tally.Add(from, reply);
-            if (chosen is not null) _tally.Add(chosen);
-            if (_tally.Verdict == ReadVerdict.Open && TryHold(reply)) return false;
+            if (Held?.TryHold((reply as Reply.ReadAnswer)?.Entry?.Value) is not false)
+            {
+                _tally.Add(from, reply);
+                if (chosen is not null) _tally.Add(chosen);
+                if (_tally.Verdict == ReadVerdict.Open) return false;
+            }
             _isOver = true;
         }
         End();
         return true;
-    }
-
-    /// <summary>Charges a large value to the budget. Its size was not known when the get was admitted.</summary>
-    private bool TryHold(Reply reply)
-    {
-        if (Budget is null || _charged > 0) return true;
-        if (reply is not Reply.ReadAnswer { Entry.Value.Bytes.Length: > HeldValues.SmallBytes and var bytes })
-            return true;
-        if (Budget.TryEnter(bytes)) _charged = bytes;
-        else _lacksMemory = true;
-        return !_lacksMemory;
     }
 
     private void Start()
@@ -301,9 +286,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private void End()
     {
         _timer?.Dispose();
-        if (_charged > 0) Budget!.Leave(_charged);
-        if (_lacksMemory) _done.SetResult(ProvenEntry.Refused);
-        else if (_tally.Verdict == ReadVerdict.Chosen)
+        if (_tally.Verdict == ReadVerdict.Chosen)
             _done.SetResult(new(_tally.Entry) { Epoch = Epoch, IsByGrain = _isByGrain });
         else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
         else

@@ -22,8 +22,9 @@ internal sealed class KeyReads(
     /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        var read = await AskAsync(key, deadline, key.IsVital ? null : cluster.LargeReads).OffScheduler();
-        if (ReferenceEquals(read, ProvenEntry.Refused)) return ReadResult.Overloaded;
+        using var held = key.IsVital ? null : new HeldValues(cluster.LargeReads, keys: 1);
+        var read = await AskAsync(key, deadline, held).OffScheduler();
+        if (held is { IsRefused: true }) return ReadResult.Overloaded;
         cluster.Rounds.CountGet(read is { IsByGrain: true });
         return await operations.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
     }
@@ -49,14 +50,14 @@ internal sealed class KeyReads(
     /// <summary>
     /// Runs the quorum read of a get. Returns the chosen entry, even if locked or expired, or null if none is proven.
     /// </summary>
-    public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline, WaitingOperations? budget = null)
+    public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline, HeldValues? held = null)
     {
-        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline, budget: budget);
+        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline, held: held);
         var owner = owners.OwnerOf(key);
-        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner, budget);
+        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner, held);
         if (local.Grains is not { } grains || !UsesGrain(grains, key, out var activeKey))
-            return QuorumRead.RunAsync(cluster, key, deadline, budget: budget);
-        var read = QuorumRead.ForOwnGrain(cluster, key, deadline, budget);
+            return QuorumRead.RunAsync(cluster, key, deadline, held: held);
+        var read = QuorumRead.ForOwnGrain(cluster, key, deadline, held);
         grains.Read(key, activeKey, read);
         return read.Task;
     }

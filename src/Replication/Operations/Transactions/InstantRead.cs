@@ -35,14 +35,15 @@ internal sealed class InstantRead(
     {
         var began = cluster.Clock.Now;
         KeyState[]? before = null;
-        using var held = new HeldValues(cluster.LargeReads);
+        using var held = new HeldValues(cluster.LargeReads, plan.Keys.Count);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
-            var proven = await ProveTogetherAsync(plan, known);
+            var proven = await ProveTogetherAsync(plan, known, held);
+            if (held.IsRefused) return NoMemory;
             if (proven is null) return TransactionRules.TooMuchRead(plan);
-            if (!held.TryHold(proven.Sum(read => read?.Entry?.Value?.Bytes.Length ?? 0L))) return NoMemory;
-            var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline)));
+            var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline, held)));
+            if (held.IsRefused) return NoMemory;
             if (got.Contains(null)) return new WriteResult.NotApplied(Refusals.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
@@ -133,7 +134,7 @@ internal sealed class InstantRead(
     /// <param name="known">The rows that earlier rounds have read: a ballot names one entry.</param>
     /// <returns>The entries, with null for each that is not proven; null if the values are too large.</returns>
     private async Task<ProvenEntry?[]?> ProveTogetherAsync(
-        TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known)
+        TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known, HeldValues? held = null)
     {
         var proven = new ProvenEntry?[plan.Keys.Count];
         var ask = new PeerRequest.Ballots(plan.Keys);
@@ -148,7 +149,10 @@ internal sealed class InstantRead(
             var epoch = ClearEpochs.Of(plan.Keys[i], own.Epoch);
             if (!AllHold(answers, i, accepted)) continue;
             if (known[i].Accepted != accepted || known[i].Read?.Epoch != epoch)
+            {
                 known[i] = (accepted, ReadRow(plan.Keys[i], accepted, epoch));
+                if (held?.TryHold(known[i].Read?.Entry?.Value) is false) return null;
+            }
             proven[i] = known[i].Read;
             if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes) return null;
         }
@@ -172,11 +176,11 @@ internal sealed class InstantRead(
 
     /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
     /// <param name="read">The chosen entry, if it is proven already.</param>
-    private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline)
+    private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline, HeldValues? held = null)
     {
         for (; !cluster.Clock.IsPast(deadline); read = null)
         {
-            read ??= await ChosenAsync(key, deadline);
+            read ??= await ChosenAsync(key, deadline, held);
             if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
             if (read?.Entry is not { } entry) return read;
             if (!cluster.StoreTime.IsDue(entry)) return entry.HasPast ? new(entry.WithoutPast()) : read;
@@ -188,6 +192,10 @@ internal sealed class InstantRead(
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
         LockResolver.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
 
-    private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
-        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
+    private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline, HeldValues? held = null)
+    {
+        var read = await QuorumRead.RunAsync(cluster, key, deadline, held: held);
+        if (held is { IsRefused: true }) return null;
+        return read ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
+    }
 }
