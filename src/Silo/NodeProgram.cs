@@ -34,6 +34,7 @@ internal static class NodeProgram
         {
             Settings Read() => Settings.Read(new OptionTable(new LimitOptions()), arguments, machine);
             var given = Read();
+            SmallContainer.Fit();
             await RunAsync(NodeArguments.Of(given, machine), new(given, Read), stop);
             return 0;
         }

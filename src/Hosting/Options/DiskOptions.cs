@@ -62,7 +62,7 @@ public sealed record DiskOptions(
 
     public long? QuotaBytes => QuotaMiB * 1024L * 1024;
 
-    public long CacheBytes => CacheBytesWith(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    public long CacheBytes => CacheBytesWith(MemoryLimit.HeapBytes);
 
     /// <summary>Returns the cache size in bytes: as configured, or else derived from the available memory.</summary>
     /// <param name="memory">Bytes that .NET may use.</param>

@@ -1,0 +1,52 @@
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Silo;
+
+/// <summary>
+/// Keeps a server's garbage within a small container. The budgets bound only the memory that is in use. By itself, .NET
+/// fills three quarters of the container before it must collect, and the remaining quarter is too small for the
+/// program's code and RocksDB.
+/// </summary>
+internal static class SmallContainer
+{
+    /// <summary>The memory outside the heap, without the caches: code, stacks and RocksDB's buffers.</summary>
+    private const long NativeBytes = 170 << 20;
+
+    /// <summary>
+    /// M_MMAP_THRESHOLD of the GNU C library: larger blocks return to the system when they are freed.
+    /// </summary>
+    private const int MmapThreshold = -3;
+    private const int LargeBlockBytes = 256 << 10;
+
+    /// <summary>Must be called before the heap has grown.</summary>
+    public static void Fit()
+    {
+        if (MemoryLimit.Share >= 1) return;
+        ReturnLargeBlocks();
+
+        // A heap that is too small already must not shrink. The node warns about it.
+        var heap = MemoryLimit.HeapBytes;
+        if (heap < MemoryLimit.NeededHeapBytes) return;
+        var container = heap * 4 / 3;
+        var caches = heap / 8;
+        AppContext.SetData("GCHeapHardLimit", (ulong)((container * 9 / 10) - NativeBytes - caches));
+        GC.RefreshMemoryLimit();
+    }
+
+    /// <summary>Saves over 100 MB with large values, and costs them about a tenth more processor time.</summary>
+    private static void ReturnLargeBlocks()
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux()) _ = SetAllocatorOption(MmapThreshold, LargeBlockBytes);
+        }
+        catch (Exception e) when (e is EntryPointNotFoundException or DllNotFoundException)
+        {
+            // Another C library has no such option.
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "mallopt")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetAllocatorOption(int option, int value);
+}
