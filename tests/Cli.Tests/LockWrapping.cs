@@ -149,6 +149,68 @@ public class LockWrapping
         Assert.Equal("cleaned up 0\n7\n", await OutputAsync(cluster, Script));
     }
 
+    /// <summary>The output ends only when the child, which has it too, has ended.</summary>
+    [LinuxFact]
+    public async Task A_child_that_is_started_after_the_signal_is_asked_to_stop()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("late"), """
+            trap 'echo asked; exit' TERM
+            sleep 600 & echo >begun; wait
+            """);
+        const string Script = """
+            mkfifo begun
+            "$@" lock job --ttl 300 -- sh -c 'trap "sh late & read x <begun; exit 7" TERM; sleep 600 & kill $PPID; wait'
+            echo $?
+            """;
+        Assert.Equal("asked\n7\n", await OutputAsync(cluster, Script));
+    }
+
+    /// <summary>A signal to timeout makes it act as if its time were up: it signals kv, and then the group.</summary>
+    [LinuxFact]
+    public async Task A_signal_to_the_whole_group_reaches_the_job_once()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            trap 'sleep 1; echo cleaned up $?; exit' TERM
+            sleep 600 & echo >begun; wait
+            """);
+        const string Script = """
+            mkfifo begun
+            timeout 600 "$@" lock job --ttl 300 -- sh -c 'sh job; echo next' &
+            read x <begun; kill $!; wait; echo released
+            """;
+        Assert.Equal("cleaned up 0\nreleased\n", await OutputAsync(cluster, Script));
+    }
+
+    [ProgramFact("setsid")] // util-linux, whose script takes these options
+    public async Task An_interrupt_to_kv_alone_reaches_a_command_in_a_terminal()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            trap 'exit 7' INT
+            sleep 600 & kill -INT $PPID; wait
+            """);
+        const string Script = """
+            script -qec "exec env --default-signal=INT $(printf "'%s' " "$@") lock job -- sh job" </dev/null >/dev/null
+            echo $?
+            """;
+        Assert.Equal("7\n", await OutputAsync(cluster, Script));
+    }
+
+    /// <summary>The output ends only when the orphan, which has it too, has ended.</summary>
+    [LinuxFact]
+    public async Task The_guard_ends_an_orphan_for_which_kv_was_waiting_when_it_was_killed()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = """
+            mkfifo errors
+            "$@" lock job -- sh -c 'trap "" TERM; sleep 600 & kill -9 $$' 2>errors &
+            head -1 errors; kill -9 $!
+            """;
+        Assert.Contains("The lock is held until", await OutputAsync(cluster, Script));
+    }
+
     [LinuxFact]
     public async Task The_CA_can_come_from_a_pipe()
     {

@@ -65,8 +65,10 @@ public abstract class LockCommandTests(InstalledKv installed, BareCluster shared
         var listed = JsonElement.Parse((await ProgramRun.EndAsync(Kv("locks", "--json"))).Output);
         Assert.Equal(token, listed.GetProperty("token").GetInt64());
         leader.StandardInput.Close();
+        Assert.EndsWith($"end: {child}.", await leader.StandardError.ReadLineAsync().Soon());
+        Assert.NotNull(await _store.GetLeaderAsync("job"));
+        using (var stubborn = Process.GetProcessById(child)) stubborn.Kill();
         Assert.Equal(7, await CodeAsync(leader));
-        await EndedAsync(child);
         Assert.Null(await _store.GetLeaderAsync("job"));
     }
 

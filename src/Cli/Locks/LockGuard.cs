@@ -49,7 +49,9 @@ internal sealed class LockGuard(Process process) : IDisposable
         var deadline = numbers[1];
         var reading = Task.Run(async () =>
         {
-            while (await terminal.In.ReadLineAsync() is { } line) Volatile.Write(ref deadline, Number(line));
+            while (await terminal.In.ReadLineAsync() is { } line)
+                if (line.Split(' ', 2) is [var id, var began]) tree.AddLeftover((int)Number(id), began);
+                else Volatile.Write(ref deadline, Number(line));
         });
         // Leave kv the first quarter of the grace period to end the command itself.
         TimeSpan Left() =>
@@ -84,6 +86,9 @@ internal sealed class LockGuard(Process process) : IDisposable
             }
         }
     }
+
+    /// <summary>Tells the guard process of a process that has outlived the command.</summary>
+    public void AddLeftover(int id, string began) => Send($"{id} {began}\n");
 
     /// <summary>Stops the guard process.</summary>
     /// <returns>Whether the guard had begun to end the command.</returns>

@@ -5,6 +5,8 @@ namespace OrleansKv.Cli.Locks;
 /// <summary>Acquires a lock, and holds it for as long as a command runs, or until an interrupt.</summary>
 internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string name, bool json)
 {
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _gate = new();
     private ProcessTree? _tree;
 
@@ -41,17 +43,47 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         LockLease lease, TimeSpan windDown, IReadOnlyList<byte[]> command, CancellationToken cancellation)
     {
         using var guard = await LockGuard.StartAsync(cancellation);
-        terminal.Interrupts.Divert(ProcessTree.Passed, Forward);
+        using var group = await GroupSignals.StartAsync(ProcessTree.Passed, terminal.Time, cancellation);
+        terminal.Interrupts.Divert(ProcessTree.Passed, signal => Forward(signal, group));
         var exit = Start(guard, lease, windDown, command, cancellation).Exit;
         await ((Task)exit).WaitAsync(lease.Lost)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         var isLost = lease.Lost.IsCancellationRequested;
-        var ending = isLost ? _tree!.EndAsync(windDown) : _tree!.EndLeftoversAsync(await exit, windDown);
-        // If the lock was lost, stop the guard process without waiting, since it would only send the signal again.
-        if (!isLost) await ending;
+        if (!isLost && await _tree!.WasInterruptedAsync(await exit))
+            isLost = !await WaitForLeftoversAsync(guard, windDown, lease.Lost);
+        var ending = isLost ? _tree!.EndAsync(windDown) : Task.CompletedTask;
+        // Stop the guard process without waiting, since it would only send the signal again.
         isLost |= await guard.DismissAsync();
         await ending;
         return isLost ? throw Lost(lease, " The command was ended.") : (await exit).Code;
+    }
+
+    /// <summary>
+    /// Asks the remaining processes of an interrupted command to stop, and waits for them. They may take any time,
+    /// because the lock is still being renewed.
+    /// </summary>
+    /// <param name="quietTime">The time after which the user is told what kv is waiting for.</param>
+    /// <returns>False if the lock was lost first.</returns>
+    private async Task<bool> WaitForLeftoversAsync(LockGuard guard, TimeSpan quietTime, CancellationToken lost)
+    {
+        var start = terminal.Time.GetTimestamp();
+        var hasWarned = false;
+        IReadOnlyList<(int Id, string Began)> guarded = [];
+        while (_tree!.StopLeftovers() is [_, ..] running)
+        {
+            if (lost.IsCancellationRequested) return false;
+            foreach (var (id, began) in running.Except(guarded)) guard.AddLeftover(id, began);
+            guarded = running;
+            if (!hasWarned && terminal.Time.GetElapsedTime(start) > quietTime)
+            {
+                var ids = string.Join(", ", running.Select(process => process.Id));
+                Print.Warning(terminal, $"The lock is held until these processes of the command end: {ids}.", json);
+                hasWarned = true;
+            }
+            await Task.Delay(PollInterval, terminal.Time, lost)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        }
+        return true;
     }
 
     private ChildProcess Start(
@@ -78,11 +110,11 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     /// Forwards a signal to the command. The lock stays held until the command exits, however it handles the signal.
     /// </summary>
     /// <returns>False if there is no command yet.</returns>
-    private bool Forward(int signal)
+    private bool Forward(int signal, GroupSignals? group)
     {
         lock (_gate)
         {
-            _tree?.Forward(signal);
+            _tree?.Forward(signal, group);
             return _tree is not null;
         }
     }

@@ -19,9 +19,11 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
 
     /// <summary>The start time of each known process by its id, to detect an id that has been reused.</summary>
     private readonly Dictionary<int, string?> _members = new() { [root] = null };
+
+    /// <summary>The processes that have received a request to stop. Also the lock for sending one.</summary>
+    private readonly HashSet<(int Id, string Began)> _askedToStop = [];
     private volatile bool _isSignaled;
     private volatile bool _isStopping;
-    private volatile bool _isTerminated;
 
     /// <summary>
     /// The signals that kv forwards to the command: all except those for job control, faults and the .NET runtime.
@@ -50,42 +52,79 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     {
         const int SetChildSubreaper = 36;
         if (!OperatingSystem.IsLinux() || ControlProcess(SetChildSubreaper, 1, 0, 0, 0) != 0) return null;
-        return FromProc().Select(process => (process.Id, process.Began)).ToHashSet();
+        return FromProc().Select(process => process.Identity).ToHashSet();
     }
 
     /// <summary>
     /// Forwards a signal. A request to stop goes to every process: a shell runs its trap only once its child has ended.
     /// Any other signal goes to the command alone, which decides what it means for its children.
     /// </summary>
-    public void Forward(int signal)
+    /// <param name="group">Tells whether the processes in kv's group have received the signal already.</param>
+    public void Forward(int signal, GroupSignals? group)
     {
         var isStop = signal is Signal.Interrupt or Signal.Quit or Signal.Terminate;
-        _isTerminated |= signal == Signal.Terminate;
-        _isStopping |= isStop;
-        _isSignaled |= signal != Signal.Resize;
-        if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
-        var members = signal == Signal.Resize ? [root] : RunningPids();
-        // The terminal has sent these to the whole group, and many programs take a second Ctrl-C as "abort".
-        if (signal is Signal.Interrupt or Signal.Quit or Signal.Resize && IsInForeground()) return;
-        foreach (var member in members.Where(member => isStop || member == root)) Signal.Send(member, signal);
+        lock (_askedToStop)
+        {
+            _isStopping |= isStop;
+            _isSignaled |= signal != Signal.Resize;
+            if (OperatingSystem.IsWindows()) return; // a console sends its events to all of its processes
+
+            // A second signal would interrupt the cleanup that the first has started.
+            var hasReachedGroup = group?.HasReceived(signal) is true;
+            foreach (var member in Running().Where(member => isStop || member.Id == root))
+            {
+                if (!hasReachedGroup || GroupOf(member.Id) != GroupOf(0)) Signal.Send(member.Id, signal);
+
+                // A shell starts its background jobs with SIGINT and SIGQUIT ignored, so they still need a SIGTERM.
+                if (signal == Signal.Terminate || (isStop && !member.Ignores(signal)))
+                    _askedToStop.Add(member.Identity);
+            }
+        }
     }
 
     /// <summary>
-    /// Ends the command's remaining descendants, so that they do not run without the lock. This applies only if the
-    /// command was asked to stop or was killed, or failed after another signal.
+    /// Whether the command's remaining descendants are an unfinished job, rather than services that it has started.
+    /// They are if it was asked to stop or was killed, or failed after another signal.
     /// </summary>
-    public async Task EndLeftoversAsync(ChildExit exit, TimeSpan windDown)
+    public async Task<bool> WasInterruptedAsync(ChildExit exit)
     {
-        if (!_isStopping && earlier is not null && RunningPids().Length > 0) await Task.Delay(SignalLag, time);
-        var wasKilled = earlier is not null
-            && exit.KilledBy is Signal.HangUp or Signal.Interrupt or Signal.Quit or Signal.Terminate or Signal.Kill;
-        // A second SIGTERM would interrupt the cleanup that the first has started.
-        if (wasKilled || _isStopping || (_isSignaled && exit.Code != 0))
-            await EndAsync(windDown, sendsTerminate: !_isTerminated);
+        if (OperatingSystem.IsWindows()) return false;
+        if (!_isStopping && earlier is not null && Running().Count > 0) await Task.Delay(SignalLag, time);
+        var wasKilled = earlier is not null && exit.KilledBy is not (null or Signal.BrokenPipe);
+        return wasKilled || _isStopping || (_isSignaled && exit.Code != 0);
+    }
+
+    /// <summary>
+    /// Sends SIGTERM to the processes that have not been asked to stop. It spares the children of one that has, since
+    /// they may be its cleanup.
+    /// </summary>
+    /// <returns>The processes that are still running.</returns>
+    public IReadOnlyList<(int Id, string Began)> StopLeftovers()
+    {
+        lock (_askedToStop)
+        {
+            var running = Running();
+            if (running.Count == 0) running = Running(); // one may have forked and exited during the first listing
+            var spared = new HashSet<int>();
+            foreach (var member in running)
+                if (spared.Contains(member.Parent) || !_askedToStop.Add(member.Identity)) spared.Add(member.Id);
+                else Signal.Send(member.Id, Signal.Terminate);
+            return running.ConvertAll(member => member.Identity);
+        }
+    }
+
+    /// <summary>Adds a process that has outlived the command, and so cannot be found through its parent.</summary>
+    public void AddLeftover(int id, string began)
+    {
+        lock (_members)
+        {
+            _members.Remove(root); // its id may be reused
+            _members[id] = began;
+        }
     }
 
     /// <summary>Sends SIGTERM to all processes, and SIGKILL to those still running after the given time.</summary>
-    public async Task EndAsync(TimeSpan windDown, bool sendsTerminate = true)
+    public async Task EndAsync(TimeSpan windDown)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -93,19 +132,17 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
             return;
         }
         var start = time.GetTimestamp();
-        if (sendsTerminate)
-            foreach (var member in RunningPids())
-                Signal.Send(member, Signal.Terminate);
-        while (RunningPids().Length > 0 && time.GetElapsedTime(start) + PollInterval < windDown)
+        foreach (var member in Running()) Signal.Send(member.Id, Signal.Terminate);
+        while (Running().Count > 0 && time.GetElapsedTime(start) + PollInterval < windDown)
             await Task.Delay(PollInterval, time);
-        foreach (var member in RunningPids()) Signal.Send(member, Signal.Kill);
+        foreach (var member in Running()) Signal.Send(member.Id, Signal.Kill);
     }
 
     /// <returns>
-    /// The ids of the running processes, parents first, so that a shell is signaled before it can see its child exit
+    /// The running processes, parents first, so that a shell is signaled before it can see its child exit
     /// and start the next one.
     /// </returns>
-    private int[] RunningPids()
+    private List<Row> Running()
     {
         var all = (OperatingSystem.IsLinux() ? FromProc() : FromPs()).Where(p => !p.State.StartsWith('Z')).ToArray();
         var children = all.ToLookup(p => p.Parent);
@@ -117,13 +154,13 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
             for (var i = 0; i < living.Count; i++) living.AddRange(children[living[i].Id].Except(living).ToArray());
             _members.Clear();
             foreach (var member in living) _members[member.Id] = member.Began;
-            return [.. living.Select(member => member.Id)];
+            return living;
         }
     }
 
     /// <summary>Whether a child of kv belongs to the command. A daemon does not: it has its own session.</summary>
     private bool IsAdopted(Row child) =>
-        earlier?.Contains((child.Id, child.Began)) == false && SessionOf(child.Id) == SessionOf(0);
+        earlier?.Contains(child.Identity) == false && SessionOf(child.Id) == SessionOf(0);
 
     private static IEnumerable<Row> FromProc()
     {
@@ -139,9 +176,10 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
             {
                 continue; // it has ended
             }
-            // "id (name) state parent ...", and the name may contain anything. Field 22 is the time of the start.
-            if (stat[(stat.LastIndexOf(')') + 1)..].Split(' ') is { Length: > 20 } fields)
-                yield return new(id, Number(fields[2]), fields[1], fields[20]);
+            // "id (name) state parent ...", and the name may contain anything. Field 22 is the time of the start, and
+            // field 33 has the ignored signals.
+            if (stat[(stat.LastIndexOf(')') + 1)..].Split(' ') is { Length: > 31 } fields)
+                yield return new(id, Number(fields[2]), fields[1], fields[20], Number(fields[31]));
         }
     }
 
@@ -156,15 +194,9 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static bool IsInForeground() => Enumerable.Range(0, 3).Any(file => ForegroundGroup(file) == OwnGroup());
-
-    [DllImport("libc", EntryPoint = "tcgetpgrp")]
+    [DllImport("libc", EntryPoint = "getpgid")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int ForegroundGroup(int file);
-
-    [DllImport("libc", EntryPoint = "getpgrp")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int OwnGroup();
+    private static extern int GroupOf(int process);
 
     [DllImport("libc", EntryPoint = "__libc_current_sigrtmin")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
@@ -178,5 +210,11 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int ControlProcess(int option, nuint second, nuint third, nuint fourth, nuint fifth);
 
-    private sealed record Row(int Id, int Parent, string State, string Began);
+    /// <param name="Ignored">A bit for each signal that the process ignores; all are set if that is unknown.</param>
+    private sealed record Row(int Id, int Parent, string State, string Began, int Ignored = ~0)
+    {
+        public (int Id, string Began) Identity => (Id, Began);
+
+        public bool Ignores(int signal) => (Ignored & (1 << (signal - 1))) != 0;
+    }
 }
