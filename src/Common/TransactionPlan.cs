@@ -58,8 +58,14 @@ public sealed record TransactionPlan(
     /// </summary>
     public Func<Func<int, RevisionHint>, bool>? IsOutdated { get; init; }
 
-    /// <summary>The maximum total size of the values of the transaction's keys, in bytes.</summary>
+    /// <summary>The maximum total size of the values that the transaction may return, in bytes.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Whether the decision limits its own answer, so that the keys may hold more than that.</summary>
+    public bool LimitsItsAnswer { get; init; }
+
+    /// <summary>The maximum total size of the values of the transaction's keys, in bytes.</summary>
+    public long MaxValueBytes => LimitsItsAnswer ? MaxLockedBytes : MaxReadBytes;
 
     /// <summary>
     /// The maximum total size, in bytes, of the keys that the transaction locks, including their histories and

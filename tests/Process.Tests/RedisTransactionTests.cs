@@ -27,6 +27,7 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
         var cluster = await StartAsync(NewCluster(hasSilos: false));
         await KeepsOrderAsync();
         await WatchesAbsentKeysAsync();
+        await OverwritesLargeValuesAtomicallyAsync(cluster);
         await PublishesAsync(cluster);
         await KillAsync(cluster, kills: 1);
     }
@@ -101,6 +102,24 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
                 (await writer.AskAsync($"SET {key} 1", $"GET {read}", $"DEL {key}")).EndsWith(":1"));
             Assert.NotEqual("+OK | *0", await watcher.AskAsync("MULTI", "EXEC"));
         }
+    }
+
+    /// <summary>The old values are more than one reply may hold.</summary>
+    private async Task OverwritesLargeValuesAtomicallyAsync(LocalCluster cluster)
+    {
+        using var client = await RespClient.ConnectAsync(_ports[0]);
+        string[] keys = [.. Enumerable.Range(0, 15).Select(i => $"large{i}")];
+        string[][] writes =
+            [["MULTI", .. keys.Select(key => $"SET {key} 1"), "EXEC"], [$"DEL {string.Join(' ', keys)}"]];
+        foreach (var commands in writes)
+        {
+            foreach (var key in keys) await SucceedAsync($"SETRANGE {key} 999999 x");
+            await SucceedAsync(commands);
+        }
+        Assert.Contains("\"splitRedisCommands\":{}", (await cluster.A.Client.GetAsync("/_/cluster")).Body);
+
+        Task SucceedAsync(params string[] commands) =>
+            Poll.UntilAsync($"{commands[0]} succeeds", async () => !(await client.AskAsync(commands)).Contains('-'));
     }
 
     private async Task PublishesAsync(LocalCluster cluster)

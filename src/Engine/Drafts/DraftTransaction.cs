@@ -17,6 +17,7 @@ public static class DraftTransaction
     /// again with newer copies. It must be quick: operations that wait for the keys abort the transaction after a
     /// second.
     /// </param>
+    /// <param name="limitsItsAnswer">See <see cref="TransactionPlan.LimitsItsAnswer"/>.</param>
     /// <returns>
     /// Committed if the reads and edits of the last callback took effect atomically, even if there was nothing to
     /// store. TooLong if the transaction reads or writes too much.
@@ -24,10 +25,14 @@ public static class DraftTransaction
     public static async ValueTask<Result<WriteResult>> EditTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, IReadOnlySet<int> mayWrite,
         Func<IReadOnlyList<KeyDraft>, IReadOnlyList<KeyVersion>, ValueTask<bool>> apply,
-        Sharing sharing = Sharing.Usual)
+        Sharing sharing = Sharing.Usual, bool limitsItsAnswer = false)
     {
         Result<WriteResult>? failure = null;
-        var plan = new TransactionPlan(keys, mayWrite, DecideAsync) { Sharing = sharing };
+        var plan = new TransactionPlan(keys, mayWrite, DecideAsync)
+        {
+            Sharing = sharing,
+            LimitsItsAnswer = limitsItsAnswer,
+        };
         var ended = await engine.TransactAsync(caller, plan, CancellationToken.None);
         return ended.Value is WriteResult.Committed ? failure ?? ended : ended;
 

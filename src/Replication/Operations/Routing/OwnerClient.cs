@@ -53,6 +53,7 @@ internal sealed class OwnerClient(
     public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline, Func<bool>? isWanted = null)
     {
         var failed = default(NodeSet);
+        var hasMetLock = false;
         while (true)
         {
             var owner = owners.OwnerOf(key, failed);
@@ -60,7 +61,14 @@ internal sealed class OwnerClient(
                 ? operations.TryStepAsync(key, step, deadline)
                 : StepAtAsync(owner, key, step, deadline));
             if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
+
+            // The last try may have had almost no time, so its failure would hide that a lock was in the way.
+            if (hasMetLock && cluster.Clock.IsPast(deadline)
+                && proposed.Result is WriteResult.NotApplied or WriteResult.Unknown)
+                return new(cluster.Refusals.Explain(new WriteResult.NotApplied(OutcomeTable.LockedTooLong)), null);
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
+            hasMetLock |= step is LockStep.Take
+                && proposed.Result is WriteResult.ConditionFailed or WriteResult.NotApplied(OutcomeTable.LockedTooLong);
 
             // The lock request was handed back, because the key may have another owner by now (rule R96).
             if (proposed.Result is WriteResult.ConditionFailed) continue;

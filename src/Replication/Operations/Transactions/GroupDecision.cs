@@ -63,7 +63,7 @@ internal sealed class GroupDecision(
         var entries = Writes.Count == 0 ? chosen : [.. plan.Keys.Zip(chosen, Current)];
         // An earlier member has written a value that must expire first (rule R89).
         if (Writes.Count > 0 && entries.Any(cluster.StoreTime.IsDue)) return null;
-        if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+        if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxValueBytes)
             return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
         var states = TransactionRules.States(entries);
 

@@ -112,7 +112,7 @@ internal sealed class GroupExecution(
         var proposed = await ownerClient.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
         if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
             _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
-        else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxReadBytes)
+        else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxValueBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
         else if (Interlocked.Add(ref _entryBytes, entry.Bytes) > First.MaxLockedBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchLocked(First), ExecutionEnd.Aborted));

@@ -21,6 +21,9 @@ internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline d
     /// </summary>
     public WriteResult? Outcome { get; set; }
 
+    /// <summary>When the member's latest execution began, on <see cref="OperationClock.Now"/>.</summary>
+    public long LastStart { get; set; }
+
     /// <summary>Whether this transaction must run by itself, rather than in a group commit.</summary>
     public bool IsAlone { get; set; }
 }

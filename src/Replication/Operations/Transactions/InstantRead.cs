@@ -46,7 +46,7 @@ internal sealed class InstantRead(
             if (held.IsRefused) return NoMemory;
             if (got.Contains(null)) return new WriteResult.NotApplied(Refusals.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
-            if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
+            if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxValueBytes)
                 return TransactionRules.TooMuchRead(plan);
 
             // The further keys were derived from states that have changed since, so they may be the wrong ones.
@@ -154,7 +154,7 @@ internal sealed class InstantRead(
                 if (held?.TryHold(known[i].Read?.Entry?.Value) is false) return null;
             }
             proven[i] = known[i].Read;
-            if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxReadBytes) return null;
+            if ((bytes += proven[i]?.Entry?.Value?.Bytes.Length ?? 0) > plan.MaxValueBytes) return null;
         }
         return proven;
     }

@@ -36,6 +36,7 @@ internal sealed class TransactionQueue(
 
     public async Task<WriteResult?> RunAsync(GroupMember member)
     {
+        var arrived = cluster.Clock.Now;
         bool waits, isIsolated;
         lock (_gate)
         {
@@ -52,7 +53,13 @@ internal sealed class TransactionQueue(
         try
         {
             if (!waits) _ = RunAsync(new TransactionGroup(member) { IsIsolated = isIsolated });
-            return await member.Task;
+            var result = await member.Task;
+
+            // If conflicts took most of the time, they caused a timeout, whichever step was the last to run.
+            var wasStarved = member.LastStart - arrived > Math.Abs(member.Deadline.Milliseconds - member.LastStart);
+            return wasStarved && result is WriteResult.NotApplied && cluster.Clock.IsPast(member.Deadline)
+                ? outOfTime()
+                : result;
         }
         finally
         {
@@ -63,6 +70,7 @@ internal sealed class TransactionQueue(
     private async Task RunAsync(TransactionGroup group)
     {
         Key[] keys = [.. group.Keys]; // the execution may add more
+        foreach (var member in group.Members) member.LastStart = cluster.Clock.Now;
         try
         {
             var running = execution(group);

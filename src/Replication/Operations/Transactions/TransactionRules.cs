@@ -15,7 +15,7 @@ public static class TransactionRules
     private const int SharedReceiptBytes = 4096;
 
     public static WriteResult TooMuchRead(TransactionPlan plan) => new WriteResult.TooLong(
-        $"The keys of a transaction may hold at most {plan.MaxReadBytes:N0} bytes together: use fewer keys. "
+        $"The keys of a transaction may hold at most {plan.MaxValueBytes:N0} bytes together: use fewer keys. "
         + "Nothing was changed.");
 
     public static WriteResult TooMuchLocked(TransactionPlan plan) => new WriteResult.TooLong(

@@ -72,7 +72,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
         private long _entryBytes;
 
         public WriteResult? Refusal =>
-            _valueBytes > plan.MaxReadBytes ? TransactionRules.TooMuchRead(plan)
+            _valueBytes > plan.MaxValueBytes ? TransactionRules.TooMuchRead(plan)
             : _entryBytes > plan.MaxLockedBytes ? TransactionRules.TooMuchLocked(plan)
             : null;
 
