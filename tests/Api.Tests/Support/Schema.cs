@@ -60,7 +60,7 @@ internal static class Schema
             "allOf" => rule.Value.EnumerateArray()
                 .Select(part => ErrorOf(root, part, value, at))
                 .FirstOrDefault(error => error is not null),
-            "oneOf" => rule.Value.EnumerateArray().Any(part => ErrorOf(root, part, value, at) is null)
+            "oneOf" or "x-oneOf" => rule.Value.EnumerateArray().Any(part => ErrorOf(root, part, value, at) is null)
                 ? null
                 : $"{at} is none of the alternatives: {value}",
             _ => $"{at}: the test does not know '{rule.Name}'",
