@@ -68,7 +68,9 @@ public interface INodeStore : IKeyValueStore
     /// A prefix of stored keys; empty: all ordinary keys, and then those of all applications.
     /// </param>
     /// <param name="cursor">From the previous page; null: the instant is now.</param>
+    /// <param name="reader">The name of a caller that gets only a share of the snapshots; null for an admin.</param>
     ValueTask<SnapshotPage> ReadSnapshotAsync(
-        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken,
+        string? reader = null) =>
         new(new SnapshotPage.Failed("This store has no snapshots."));
 }

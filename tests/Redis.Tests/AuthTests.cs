@@ -24,6 +24,16 @@ public sealed class AuthTests : RespTest
         Assert.Equal("-ERR Protocol error: unauthenticated bulk length | closed", await client.ReadAsync(2));
     }
 
+    [Fact]
+    public async Task A_reader_cannot_push_the_scripts_of_others_out_of_the_cache()
+    {
+        var client = await ConnectAsync(await SecuredAsync());
+        var digest = (await client.AskAsync("AUTH app", "SCRIPT LOAD return(-1)"))[^40..];
+        var loads = Enumerable.Range(0, Wire.RedisLimits.Scripts).Select(i => $"SCRIPT LOAD return({i})");
+        var last = (await client.AskAsync(["AUTH reader", .. loads]))[^40..];
+        Assert.Equal("*2 :1 :1", await client.AskAsync($"SCRIPT EXISTS {digest} {last}"));
+    }
+
     [Theory]
     [InlineData("AUTH admin", "+OK")]
     [InlineData("AUTH default admin", "+OK")]

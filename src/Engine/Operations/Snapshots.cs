@@ -25,7 +25,8 @@ public static class Snapshots
         if (!await caller.TryListAsync(limit, cancellation)) return new Refusal.Overloaded();
         if (caller.Application is { } name)
             prefix = new ApplicationRange(name).Stored(new ListQuery(prefix, null, limit)).Prefix;
-        var result = await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation);
+        var reader = caller.Grant.Role == Role.Admin ? null : caller.Grant.Holder;
+        var result = await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation, reader);
         if (result is SnapshotPage.Failed failed) return new Refusal.NoSnapshot(failed.Reason);
         if (result is SnapshotPage.Unavailable lost) return new Refusal.Unavailable(lost.Reason);
         var page = (SnapshotPage.Read)result;

@@ -8,6 +8,9 @@ internal sealed class ScriptCache
     private readonly Lock _gate = new();
     private readonly Dictionary<string, LinkedListNode<Script>> _known = new(StringComparer.OrdinalIgnoreCase);
     private readonly LinkedList<Script> _byUse = new();
+
+    /// <summary>The scripts that only callers with the read role have loaded.</summary>
+    private readonly HashSet<Script> _ofReaders = [];
     private long _bytes;
 
     public Script? Find(string digest)
@@ -21,17 +24,22 @@ internal sealed class ScriptCache
         }
     }
 
-    public Script Load(byte[] source)
+    /// <param name="isReader">
+    /// Whether the caller may only read. Its script then evicts those of readers first, or it could flush the cache.
+    /// </param>
+    public Script Load(byte[] source, bool isReader)
     {
         var digest = Script.DigestOf(source);
-        if (Find(digest) is { } known) return known;
-        var script = Script.Compile(source, digest);
+        var script = Find(digest) ?? Script.Compile(source, digest);
         lock (_gate)
         {
+            if (!isReader) _ofReaders.Remove(script);
             if (_known.ContainsKey(digest)) return script;
-            (_known[digest], _bytes) = (_byUse.AddLast(script), _bytes + script.Bytes);
+            _known[digest] = _byUse.AddLast(script);
+            _bytes += script.Bytes;
             while (_known.Count > RedisLimits.Scripts || _bytes > RedisLimits.CachedScriptBytes * MemoryLimit.Share)
-                Evict();
+                Evict(isReader && _ofReaders.Count > 0 ? _byUse.First(_ofReaders.Contains) : _byUse.First!.Value);
+            if (isReader && _known.ContainsKey(digest)) _ofReaders.Add(script);
         }
         return script;
     }
@@ -40,14 +48,14 @@ internal sealed class ScriptCache
     {
         lock (_gate)
             while (_known.Count > 0)
-                Evict();
+                Evict(_byUse.First!.Value);
     }
 
-    private void Evict()
+    private void Evict(Script script)
     {
-        var oldest = _byUse.First!.Value;
-        _byUse.RemoveFirst();
-        _known.Remove(oldest.Digest);
-        _bytes -= oldest.Bytes;
+        _byUse.Remove(_known[script.Digest]);
+        _known.Remove(script.Digest);
+        _ofReaders.Remove(script);
+        _bytes -= script.Bytes;
     }
 }

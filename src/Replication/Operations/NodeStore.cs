@@ -148,8 +148,9 @@ public sealed class NodeStore : INodeStore
         new(new FloorRaise(_cluster, _parts.Keys, floor, prefix).RunAsync(cursor, cancellationToken));
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
-        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
-        new(_parts.Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken));
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken,
+        string? reader = null) =>
+        new(_parts.Snapshots.ReadAsync(prefix, cursor, limit, cancellationToken, reader));
 
     /// <summary>
     /// Serves a get with local consistency. A replica with a full disk falls behind, and may hold a value that was

@@ -11,6 +11,12 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     /// </summary>
     internal const int MaxKept = 16;
 
+    /// <summary>The share of all callers without the admin role. The rest is reserved for backups by admins.</summary>
+    internal const int MaxOfReaders = 12;
+
+    /// <summary>The share of one such caller, which leaves room for a backup with another read token.</summary>
+    internal const int MaxOfOneReader = 4;
+
     /// <summary>
     /// Seconds that an unused snapshot is kept: longer than a client waits for a page before it asks another node.
     /// </summary>
@@ -39,13 +45,14 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
 
         // Snapshots from different configurations need not form a majority of either, and could miss a write (R81).
         var isCurrent = snapshot.ConfigurationEpoch == cut.ConfigurationEpoch;
+        string? refusal;
         lock (_gate)
-            if (isCurrent && Count < MaxKept && _kept.TryAdd(cut.Id, new(snapshot, replica.Requests)))
-                return null;
-        snapshot.Dispose();
-        return isCurrent
-            ? $"{replica.Node} already keeps snapshots for {MaxKept} backups."
-            : $"{replica.Node} is in another configuration of the cluster.";
+        {
+            refusal = isCurrent ? NoRoomFor(cut.Id) : $"{replica.Node} is in another configuration of the cluster.";
+            if (refusal is null) _kept.Add(cut.Id, new(snapshot, replica.Requests));
+        }
+        if (refusal is not null) snapshot.Dispose();
+        return refusal;
     }
 
     public PeerReply Read(PeerRequest.Page request) => Read(request.Snapshot, (snapshot, isBusy) =>
@@ -93,6 +100,18 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     public void Dispose()
     {
         foreach (var (id, _) in All()) Release(id);
+    }
+
+    private string? NoRoomFor(long id)
+    {
+        if (_kept.ContainsKey(id)) return $"{replica.Node} has already taken this snapshot.";
+        if (_kept.Count >= MaxKept) return $"{replica.Node} already keeps snapshots for {MaxKept} backups.";
+        if (!CutIds.IsOfReader(id)) return null;
+        if (_kept.Keys.Count(other => CutIds.AreOfSameReader(id, other)) >= MaxOfOneReader)
+            return $"{replica.Node} already keeps {MaxOfOneReader} snapshots for this token.";
+        return _kept.Keys.Count(CutIds.IsOfReader) >= MaxOfReaders
+            ? $"{replica.Node} already keeps {MaxOfReaders} snapshots for tokens without the role 'admin'."
+            : null;
     }
 
     private KeyValuePair<long, Kept>[] All()

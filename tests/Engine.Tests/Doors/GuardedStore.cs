@@ -48,8 +48,8 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
-        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
-        inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken);
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
+        inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken, reader);
 
     public async ValueTask<WriteResult> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)

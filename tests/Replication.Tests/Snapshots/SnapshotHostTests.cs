@@ -35,6 +35,28 @@ public sealed class SnapshotHostTests
     }
 
     [Fact]
+    public async Task The_snapshots_of_one_reader_leave_room_for_another_reader_and_for_an_admin()
+    {
+        await using var cluster = await HostCluster.FormedAsync("A", "B");
+        var host = cluster["A"];
+        using var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), TimeProvider.System);
+        for (var reader = 0; reader < 3; reader++)
+        {
+            var cut = 0L;
+            for (var i = 0; i < 4; i++) cut = await TakeAsync(Admin with { Grant = new($"{reader}", Role.Read, []) });
+            Assert.EndsWith("4 snapshots for this token.", RefusalAtPeer(cut + 1));
+        }
+        Assert.EndsWith("without the role 'admin'.", RefusalAtPeer(Replicas.CutIds.ForReader("another", 1)));
+        await TakeAsync(Admin);
+
+        async Task<long> TakeAsync(Caller caller) => SnapshotCursor.Parse(
+            (await engine.ReadSnapshotAsync(caller, "", null, 1, false, default)).OrThrow().End.Cursor!)!.Cut;
+
+        string? RefusalAtPeer(long id) => cluster["B"].Replica.Snapshots.Take(
+            new(id, default) { ConfigurationEpoch = host.Cluster.Replicas.Quorum.ConfigurationEpoch });
+    }
+
+    [Fact]
     public async Task A_cursor_of_the_whole_store_shows_nothing_outside_a_prefix()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");

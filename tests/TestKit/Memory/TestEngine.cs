@@ -65,7 +65,7 @@ public static class TestEngine
             new((store as MemoryStore)?.HighestRevision);
 
         public ValueTask<SnapshotPage> ReadSnapshotAsync(
-            string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken) =>
+            string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
             new((store as MemoryStore)?.ReadSnapshot(prefix, cursor, limit) ?? new SnapshotPage.Failed("None."));
 
         public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>

@@ -23,7 +23,10 @@ internal static class ScriptCommands
             OnlyDeclaresKeys = true,
         };
 
-    private static Script Load(RedisCall call) => call.Node.Scripts.Load(call[1]);
+    private static Script Load(RedisCall call) => Load(call, call[1]);
+
+    private static Script Load(RedisCall call, byte[] source) =>
+        call.Node.Scripts.Load(source, isReader: call.Caller.Grant.Role < Role.Write);
 
     private static Script Find(RedisCall call) => call.Node.Scripts.Find(call.Text(1))
         ?? throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
@@ -48,7 +51,7 @@ internal static class ScriptCommands
         var scripts = call.Node.Scripts;
         switch (call.Word(1), call.Count)
         {
-            case ("LOAD", 3): return RespReply.Bulk(scripts.Load(call[2]).Digest);
+            case ("LOAD", 3): return RespReply.Bulk(Load(call, call[2]).Digest);
             case ("EXISTS", > 2):
                 return RespReply.Array(
                     call.From(2).Select(digest => (RespReply)(scripts.Find(RedisCall.Quote(digest)) is not null)));

@@ -22,6 +22,9 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     /// </summary>
     private long _nextHold;
 
+    /// <summary>The time for callers without the admin role, who could otherwise use up every pause.</summary>
+    private long _nextHoldForReaders;
+
     /// <summary>
     /// The longest pause of writes, in milliseconds: so short that no peer is suspected, and no round times out.
     /// </summary>
@@ -48,8 +51,8 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             reply(new PeerReply.Snapshot(refusal));
             return;
         }
-        var isHeld = cluster.Clock.Now >= _nextHold;
-        if (isHeld) _nextHold = cluster.Clock.Now + HoldInterval;
+        ref var nextHold = ref CutIds.IsOfReader(cut.Id) ? ref _nextHoldForReaders : ref _nextHold;
+        if (cluster.Clock.Now >= nextHold) nextHold = cluster.Clock.Now + HoldInterval;
         else hold.End();
         var limit = cluster.Time.CreateTimer(
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);

@@ -27,12 +27,12 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 
     /// <inheritdoc cref="INodeStore.ReadSnapshotAsync"/>
     public async Task<SnapshotPage> ReadAsync(
-        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellation)
+        string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellation, string? reader = null)
     {
         var isFirst = cursor is null;
         if (cursor is null)
         {
-            (cursor, var problem) = await CutAsync(cancellation);
+            (cursor, var problem) = await CutAsync(reader, cancellation);
             if (cursor is null) return problem is null ? NoMajority : new SnapshotPage.Failed(problem);
         }
         else if (!await MayServeAsync())
@@ -80,20 +80,20 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 
     /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
-    private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(CancellationToken cancellation)
+    private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(string? reader, CancellationToken cancellation)
     {
         var deadline = cluster.Clock.Deadline;
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
             if (!await MayServeAsync()) return default;
-            var (start, problem) = await TryCutAsync();
+            var (start, problem) = await TryCutAsync(reader);
             if (start is not null || cluster.Clock.IsPast(deadline)) return (start, problem);
             await cluster.Clock.PauseAsync(RetryPause, cancellation);
         }
     }
 
-    private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync()
+    private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync(string? reader)
     {
         var quorum = cluster.Replicas.Quorum;
         var turn = cluster.Seeds.Next();
@@ -102,6 +102,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         if (chain is not { } nodes) return default;
         // Random, so that it does not repeat after a restart.
         var id = ((long)cluster.Seeds.Next() << 31) + cluster.Seeds.Next() + 1;
+        if (reader is not null) id = CutIds.ForReader(reader, id);
         var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([cluster.Self]))
         {
             ConfigurationEpoch = quorum.ConfigurationEpoch,

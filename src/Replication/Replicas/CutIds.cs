@@ -1,0 +1,24 @@
+using System.Text;
+
+namespace OrleansKv.Replication.Replicas;
+
+/// <summary>
+/// Marks the id of a backup's snapshots with the reader that asked for them, so that each replica can limit that
+/// reader's share. An administrator's id is a random number below 2^62. A reader's has bit 62, then a 16-bit hash of
+/// its name, then 46 random bits. Releases before 0.9 treat all ids alike.
+/// </summary>
+internal static class CutIds
+{
+    private const int RandomBits = 46;
+    private const long ReaderFlag = 1L << 62;
+
+    public static long ForReader(string name, long random)
+    {
+        long hash = Crc32C.Of(Encoding.UTF8.GetBytes(name)) & ushort.MaxValue;
+        return ReaderFlag | (hash << RandomBits) | (random & ((1L << RandomBits) - 1));
+    }
+
+    public static bool IsOfReader(long id) => id >= ReaderFlag;
+
+    public static bool AreOfSameReader(long first, long second) => first >> RandomBits == second >> RandomBits;
+}
