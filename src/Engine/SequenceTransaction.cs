@@ -144,6 +144,11 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
                 _results[i] = _earlier[i] = earlier;
                 continue;
             }
+            if (push.RefusalIfNew is { } refusal)
+            {
+                _results[i] = refusal;
+                continue;
+            }
             updates.Add(new(++added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
             if (push.HasId) updates.Add(new(receipt, null) { Receipt = ReceiptOf(last + added, push.Put) });
             _results[i] = new WriteResult.Committed(0, true, last + added);

@@ -27,9 +27,12 @@ public sealed class SequenceWriter(StoreEngine engine)
     /// <returns>The result. If it is Committed, its number is the new position.</returns>
     public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
     {
-        if ((engine.RefusalOf(caller, prefix, put) ?? RefusalOf(put)) is { } refusal)
+        var invalid = RefusalOf(put);
+        var refusal = engine.RefusalOf(caller, prefix, put) ?? KeyOf(caller, prefix.Text).Refusal ?? invalid;
+        if (refusal is not null && (invalid is not null || !engine.MayHaveBeenApplied(caller, prefix, put)))
             return Task.FromResult<Result<WriteResult>>(refusal);
-        var (push, stored) = (new Push(caller, put, engine.Time), StoreEngine.Stored(caller, prefix));
+        var push = new Push(caller, put, engine.Time) { RefusalIfNew = refusal };
+        var stored = StoreEngine.Stored(caller, prefix);
         if (_lanes.WaitingIn(stored) >= Limits.ProposerQueue) push.SetResult(new Refusal.Overloaded());
         else if (_lanes.Add(stored, push)) _ = _lanes.RunAsync(stored, group => CommitAsync(prefix, group));
         return push.Task;
@@ -79,6 +82,9 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
     public Caller Caller => caller;
 
     public Change Put => put;
+
+    /// <summary>The refusal that applies unless an earlier attempt has committed; null if there is none.</summary>
+    public Refusal? RefusalIfNew { get; init; }
 
     public bool HasId => put.Id != default;
 

@@ -84,7 +84,10 @@ public sealed class StoreEngine(
     public ValueTask<Result<WriteResult>> ChangeAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
-        if (RefusalOf(caller, key, change) is { } refusal) return new(refusal);
+        if (RefusalOf(caller, key, change) is { } refusal)
+            return MayHaveBeenApplied(caller, key, change)
+                ? FindEarlierAsync(caller, key, change, refusal, cancellation)
+                : new(refusal);
         if (change.Id == default) change = change with { Id = ids.Next() };
         if (caller.Rules.HasNodeLimits && change.Operation.Grows)
             change = change with { MaxLength = Options.MaxValueBytes };
@@ -270,6 +273,26 @@ public sealed class StoreEngine(
         ?? RefusalOf(caller, key, mustExist: change.IsDelete)
         ?? RefusalOfLength(caller, change.Value?.Bytes.Length ?? 0)
         ?? (change.Operation.Returns == Returns.Value && caller.Reservation?.IsScarce == true ? Overloaded : null);
+
+    /// <summary>
+    /// Whether a refused change is a retry that only this node's configured limits stop. Its first attempt may have met
+    /// other limits, at another node or before a restart (rule R109).
+    /// </summary>
+    internal bool MayHaveBeenApplied(Caller caller, Key key, Change change) =>
+        change is { Fingerprint: not 0, RepeatAge.Ticks: > 0 }
+        && RefusalOf(caller.WithoutNodeLimits(), key, change) is null;
+
+    /// <summary>
+    /// Returns the result of a retry's earlier attempt, or else the refusal. The store looks for that attempt before it
+    /// checks the condition, so a condition that never holds turns the retry into a lookup.
+    /// </summary>
+    private async ValueTask<Result<WriteResult>> FindEarlierAsync(
+        Caller caller, Key key, Change retry, Refusal refusal, CancellationToken cancellation)
+    {
+        var lookup = retry with { Condition = Condition.At(long.MaxValue) };
+        var found = await ApplyAsync(caller, key, lookup, cancellation);
+        return found.Value is WriteResult.ConditionFailed ? refusal : found;
+    }
 
     /// <summary>
     /// Wraps the callback that adds keys to a running transaction, mapping them to their stored names. These keys

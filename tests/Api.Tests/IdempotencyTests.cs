@@ -16,6 +16,31 @@ public sealed class IdempotencyTests : ApiTest
         Assert.Equal(2, (await GetAsync("/k")).Json.GetProperty("value").GetInt32());
     }
 
+    /// <remarks>Rule R109.</remarks>
+    [Theory]
+    [InlineData("PUT", "/k", """{"value":"a long value"}""")]
+    [InlineData("PUT", "/a-key-that-is-too-long-for-the-second-node", """{"value":1}""")]
+    [InlineData("POST", "/_/push?prefix=q/", """{"value":"a long value"}""")]
+    [InlineData("POST", "/_/push?prefix=a-rather-long-sequence/", """{"value":1}""")]
+    [InlineData("POST", "/_/txn", """{"then":[{"op":"put","key":"k","value":"a long value"}]}""")]
+    public async Task A_retry_gets_its_first_answer_at_a_node_with_lower_limits(string method, string path, string body)
+    {
+        var store = CreateStore();
+        await using var usual = await Node.StartAsync(store, View, Clock);
+        await using var strict = await Node.StartAsync(store, View, Clock, limits =>
+        {
+            limits.MaxKeyBytes = 30;
+            limits.MaxValueBytes = 5;
+        });
+        var age = ("Idempotency-Age", "1");
+        (await strict.SendAsync(method, path, Json(body), Retry, age)).Is(413);
+        Assert.Equal(0, (await usual.SendAsync("GET", "/_/keys")).Json.GetProperty("keys").GetArrayLength());
+
+        var first = await usual.SendAsync(method, path, Json(body), Retry);
+        Assert.InRange(first.Status, 200, 201);
+        Assert.Equal(first.Text, (await strict.SendAsync(method, path, Json(body), Retry, age)).Text);
+    }
+
     [Fact]
     public async Task A_retried_delete_is_recognized_too()
     {

@@ -36,14 +36,20 @@ internal sealed record BatchBody(string Noun, string[] Names, string Shape)
             return Problems.UnsupportedType($"A {Noun} is JSON: send it with 'Content-Type: application/json'.");
         var limit = limits.MaxBatchBytes;
         var body = await RequestBody.ReadAsync(context, limit, () => Problems.TooLong(Noun, $"{limit:N0} bytes"));
-        if (body.Problem is { } problem) return problem;
+        if (body.Problem is { } problem) return Qualified(problem);
         using (body.Value)
         {
             if (JsonCharset.ProblemOf(context.Request.ContentType, body.Value!.Bytes) is { } notUtf8) return notUtf8;
             var json = JsonText.WithoutMark(body.Value.Bytes);
             var lists = Split(json, limits.MaxBatchOperations);
-            return lists.Problem is { } noLists ? noLists : parse(json, lists.Value!);
+            return lists.Problem is { } noLists ? Qualified(noLists) : parse(json, lists.Value!);
         }
+
+        // The ids of a body that is not parsed cannot be looked up, so the refusal must not speak for all attempts.
+        Problem Qualified(Problem refusal) => refusal.Status == StatusCodes.Status413PayloadTooLarge
+            && context.Request.Headers.ContainsKey(IdempotencyHeaders.AgeHeader)
+                ? refusal with { Detail = $"{refusal.Detail} An earlier attempt may have been, under higher limits." }
+                : refusal;
     }
 
     private Parsed<List<Range>[]> Split(ReadOnlySpan<byte> body, int maxItems)

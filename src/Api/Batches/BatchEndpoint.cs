@@ -14,7 +14,7 @@ internal sealed class BatchEndpoint(StoreEngine engine)
         if (age.Problem is { } noAge) return noAge;
         var items = await BatchBody.OfBatch.ReadAsync<Parsed<BatchItem>[]>(
             request.Context, engine.Options,
-            (body, lists) => Parse(body, lists[0], request.Caller, request.AgeNow(age.Value, engine.Time)));
+            (body, lists) => Parse(body, lists[0], request.CallerForParsing, request.AgeNow(age.Value, engine.Time)));
         if (items.Problem is { } problem) return problem;
         KeyOperation[] valid = [.. from item in items.Value! where item.Problem is null select item.Value!.Operation];
         var results = await new BatchRun(engine, request.Caller, JsonBody.BytesOf).RunAsync(valid, request.Aborted);

@@ -15,7 +15,8 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
         var idempotency = IdempotencyHeaders.Of(headers, query);
         if (idempotency.Problem is { } noId) return noId;
         var body = await BatchBody.OfTransaction.ReadAsync<TransactionBody>(
-            request.Context, engine.Options, (json, lists) => TransactionBody.Parse(json, lists, engine, caller));
+            request.Context, engine.Options,
+            (json, lists) => TransactionBody.Parse(json, lists, engine, request.CallerForParsing));
         if (body.Problem is { } problem) return problem;
         var received = engine.Time.GetUtcNow();
         var ended = await engine.TransactAsync(

@@ -18,7 +18,7 @@ internal static class ChangeRequest
         if (!operation.Allows(given.Value)) return Problems.NeedsKey(operation);
         var by = operation.Has(Takes.By) ? ByOf(query) : 0;
         if (by.Problem is { } noNumber) return noNumber;
-        var body = await BodyOfAsync(request, operation, engine.MaxValueBytes(request.Caller));
+        var body = await BodyOfAsync(request, operation, engine.MaxValueBytes(request.CallerForParsing));
         if (body.Problem is { } noBody) return noBody;
         var (value, ttl) = body.Value;
         if (operation.NeedsTtl && ttl is null)

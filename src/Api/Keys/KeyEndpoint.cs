@@ -38,7 +38,8 @@ internal sealed class KeyEndpoint(StoreEngine engine, ReadEndpoint reads, WriteE
         var (method, query) = (request.Context.Request.Method, request.Query);
         var isRead = method is "GET" or "HEAD";
         var operation = method is "PUT" or "DELETE" or "POST" ? WriteEndpoint.OperationOf(method, query) : default;
-        var key = engine.KeyOf(request.Caller, name, mustExist: isRead || operation.Value is { Deletes: true });
+        var key = engine.KeyOf(
+            request.CallerForParsing, name, mustExist: isRead || operation.Value is { Deletes: true });
         if (key.Refusal is { } noKey) return new(Problems.Of(noKey));
         if (operation.Problem is { } noOperation) return new(noOperation);
         if (!isRead && operation.Value is null) return new(Problems.NotAllowed(method, Methods));

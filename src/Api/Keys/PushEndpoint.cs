@@ -10,7 +10,7 @@ internal sealed class PushEndpoint(StoreEngine engine)
         var given = request.Query.Find("prefix");
         if (given.Problem is { } noPrefix) return noPrefix;
         if (given.Value is not { } prefix) return Problems.BadRequest("Name the sequence, as in ?prefix=jobs/.");
-        var key = engine.Sequences.KeyOf(request.Caller, prefix);
+        var key = engine.Sequences.KeyOf(request.CallerForParsing, prefix);
         if (key.Refusal is { } noKey) return Problems.Of(noKey);
         var parsed = await ChangeRequest.ReadAsync(request, key.Value, OperationTable.Put, engine);
         if (parsed.Problem is { } problem) return problem;

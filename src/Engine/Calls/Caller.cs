@@ -42,6 +42,9 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
     public Refusal? Lacks(Role role, string? keys = null) =>
         new Need(role, keys, Application) is var need && Grant.Allows(need) ? null : new Refusal.Forbidden(need, Grant);
 
+    /// <summary>Returns this caller with only the storage format's limits on keys and values.</summary>
+    public Caller WithoutNodeLimits() => this with { Rules = Rules with { HasNodeLimits = false } };
+
     /// <summary>Reserves memory for a part of the response; returns false if the budget is exhausted.</summary>
     internal bool TryTake(long bytes) => Reservation?.TryTake(bytes) ?? true;
 

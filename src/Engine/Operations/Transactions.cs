@@ -13,8 +13,15 @@ public static class Transactions
         this StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf,
         CancellationToken cancellation)
     {
-        if (RefusalOf(engine, caller, request) is { } refusal) return refusal;
-        var run = new Run(engine, caller, request, bytesOf);
+        var refusal = RefusalOf(engine, caller, request);
+        if (refusal is not null)
+        {
+            // The first attempt of a retry may have met other limits, at another node or before a restart (rule R109).
+            caller = caller.WithoutNodeLimits();
+            if (request.Idempotency is not { Age.Ticks: > 0 } || RefusalOfKeys(engine, caller, request) is not null)
+                return refusal;
+        }
+        var run = new Run(engine, caller, request, bytesOf) { RefusalIfNew = refusal };
         var ended = await engine.TransactAsync(caller, run.Plan(), cancellation);
         if ((ended.Refusal ?? (ended.Value is WriteResult.Committed { Value: null } ? run.Refusal : null)) is { } late)
             return late;
@@ -52,10 +59,16 @@ public static class Transactions
         var limit = engine.Options.MaxBatchOperations;
         if (Math.Max(request.If.Count, Math.Max(request.Then.Count, request.Else.Count)) > limit)
             return new Refusal.Invalid($"Each list of a transaction may have at most {limit:N0} items: split it.");
+        return RefusalOfKeys(engine, caller, request);
+    }
+
+    private static Refusal? RefusalOfKeys(StoreEngine engine, Caller caller, TransactionRequest request)
+    {
         foreach (var (key, change) in request.Then.Concat(request.Else))
             if (change is not null && engine.RefusalOf(caller, key, change) is { } refusal)
                 return refusal;
-        return null;
+        return request.If.Select(test => test.Key).Concat(request.Then.Concat(request.Else).Select(step => step.Key))
+            .Select(key => engine.RefusalOf(caller, key, mustExist: true)).FirstOrDefault(found => found is not null);
     }
 
     private sealed class Run(StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf)
@@ -72,6 +85,9 @@ public static class Transactions
         /// The refusal if the latest evaluation's response exceeded a size or memory limit; otherwise null.
         /// </summary>
         public Refusal? Refusal { get; private set; }
+
+        /// <summary>The refusal that applies unless an earlier attempt has committed; null if there is none.</summary>
+        public Refusal? RefusalIfNew { get; init; }
 
         public TransactionPlan Plan()
         {
@@ -109,6 +125,8 @@ public static class Transactions
 
         private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
         {
+            Refusal = RefusalIfNew;
+            if (Refusal is not null) return TransactionDecision.None;
             var keys = new KeyStates(found, now);
             var succeeded = true;
             foreach (var (key, condition) in request.If)
