@@ -68,7 +68,7 @@ internal static class App
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or OutputLostException)
         {
-            return Fail(e.Message);
+            return Fail(FileOwner.Explain(e));
         }
         catch (Exception e)
         {

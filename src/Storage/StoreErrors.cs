@@ -29,8 +29,10 @@ internal static class StoreErrors
     }
 
     public static StoreException NotWritable(string folder, Exception why) => new(
-        $"{folder} cannot be written ({OneLine(why.Message)}): " +
-        "give this user write access, or name another data folder.",
+        $"{folder} cannot be written ({OneLine(why.Message)})"
+        + (ForeignOwner(folder, why) is { } owner
+            ? $". {owner} Otherwise give this user write access, or name another data folder."
+            : ": give this user write access, or name another data folder."),
         why)
     {
         // Other errors, such as a full disk, may be temporary.
@@ -70,6 +72,10 @@ internal static class StoreErrors
 
     public static StoreException OtherNode(string folder, NodeId owner) => Lasting(
         $"{folder} belongs to node {owner} and was left as it is: start node {owner} on it.");
+
+    public static StoreException NotClosed(string folder, TimeSpan limit) => new(
+        $"The store in {folder} could not be closed within {limit.TotalSeconds} s, because its disk is too slow or "
+        + "hangs. Nothing is lost: the next start replays the write-ahead log.");
 
     public static StoreException Broken(string folder) => new(
         $"The store in {folder} failed before and accepts no more writes: start the node again.");
@@ -123,7 +129,7 @@ internal static class StoreErrors
             e),
         var text when Has(text, "No such file") => Missing(folder, text, e, isOpen),
         var text when text.StartsWith("Corruption", StringComparison.Ordinal) => Damaged(folder, text, e),
-        var text when Has(text, "Permission denied") => NotWritable(folder, e),
+        _ when IsDenied(e) => NotWritable(folder, e),
         var text => new(
             $"The disk under {folder} failed ({OneLine(text)}): check it and start the node again.", e),
     };
@@ -147,6 +153,20 @@ internal static class StoreErrors
     private static bool IsWriting(string part) =>
         part.StartsWith("while", StringComparison.OrdinalIgnoreCase)
         && (Has(part, "for appending") || Has(part, "for write") || Has(part, "renam"));
+
+    private static bool IsDenied(Exception e) =>
+        e is UnauthorizedAccessException || Has(e.Message, "Permission denied");
+
+    /// <summary>Names the owner of the file that this user was denied, if that is another user.</summary>
+    private static string? ForeignOwner(string folder, Exception why)
+    {
+        if (!IsDenied(why)) return null;
+
+        // .NET puts the path in quotes, and RocksDB between colons.
+        var path = why.Message.Split(["'", ": "], StringSplitOptions.None)
+            .FirstOrDefault(part => part.StartsWith(folder, StringComparison.Ordinal));
+        return FileOwner.DescribeIfForeign(path ?? folder);
+    }
 
     private static bool Has(string text, string part) => text.Contains(part, StringComparison.Ordinal);
 

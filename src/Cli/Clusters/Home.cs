@@ -104,6 +104,7 @@ internal sealed class Home(string folder, bool isNamed = false)
     {
         if (Existing() is { } cluster) return cluster;
         if (!isNamed) return HomeNodes.New(NodeAddress.DefaultPort);
+        if (Directory.Exists(Folder)) _ = Directory.GetFiles(Folder); // throws if it only looks empty to this user
         throw CliException.Usage(
             $"There is no cluster in {Folder}, the folder in KV_HOME: 'kv up' creates one there; "
             + "commands on keys reach another cluster with --server host:port.");

@@ -120,7 +120,7 @@ internal sealed class CertificateCommands(Terminal terminal)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CliException.Usage(e.Message);
+            throw CliException.Usage(FileOwner.Explain(e));
         }
         catch (CryptographicException e)
         {

@@ -24,6 +24,8 @@ internal static class DetachedProcess
     /// <returns>The process id.</returns>
     public static int Start(IReadOnlyList<string> command, string log, Action<ProcessStartInfo> prepare)
     {
+        // The shell could not report that the log belongs to another user.
+        File.Open(log, FileMode.Append, FileAccess.Write, FileShare.ReadWrite).Dispose();
         var start = OperatingSystem.IsWindows() ? OnWindows(command, log) : OnUnix(command, log);
         prepare(start);
         if (OperatingSystem.IsWindows()) KeepStreamsFromChildren();

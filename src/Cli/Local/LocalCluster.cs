@@ -137,7 +137,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     {
         await CheckPlaceAsync(node, cancellation);
         if (Pid(node) is not { } pid) return Stopped.WasNotRunning;
-        Signal.Send(pid, Signal.Terminate);
+        Send(node, pid, Signal.Terminate);
         var ended = await WaitForExitAsync(node, StopTimeout, cancellation);
         return ended ? Stopped.Cleanly : await KillAsync(node, cancellation);
     }
@@ -146,7 +146,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     {
         await CheckPlaceAsync(node, cancellation);
         if (Pid(node) is not { } pid) return Stopped.WasNotRunning;
-        Signal.Send(pid, Signal.Kill);
+        Send(node, pid, Signal.Kill);
         return await WaitForExitAsync(node, StopTimeout, cancellation)
             ? Stopped.Killed
             : throw new CliException(
@@ -162,6 +162,18 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     }
 
     public void Dispose() => _nodes.Dispose();
+
+    /// <exception cref="CliException">The node's process belongs to another user.</exception>
+    private static void Send(string node, int pid, int signal)
+    {
+        if (Signal.IsForbidden(pid))
+        {
+            var user = FileOwner.Of($"/proc/{pid}") is { } owner ? $"the user {owner.UserName}" : "another user";
+            throw CliException.Usage(
+                $"{node} (pid {pid}) was started by {user}: stop it as that user, for example with sudo.");
+        }
+        Signal.Send(pid, signal);
+    }
 
     private static string Reason(ClusterStatus? status) =>
         status?.Problem ?? (status is null ? "it does not answer yet" : "it gives no reason");

@@ -50,7 +50,7 @@ internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster clu
         }
         catch (Exception e) when (e is CliException or IOException or UnauthorizedAccessException)
         {
-            Message = NodeMessage.WithName(node, e.Message);
+            Message = NodeMessage.WithName(node, FileOwner.Explain(e));
         }
         finally
         {

@@ -32,6 +32,14 @@ internal static class Signal
         else _ = KillProcess(pid, signal);
     }
 
+    /// <summary>Whether a process exists, but this user may not signal it.</summary>
+    public static bool IsForbidden(int pid)
+    {
+        const int NotPermitted = 1;
+        return !OperatingSystem.IsWindows() && KillProcess(pid, 0) != 0
+            && Marshal.GetLastPInvokeError() == NotPermitted;
+    }
+
     private static void KillTree(int pid)
     {
         try

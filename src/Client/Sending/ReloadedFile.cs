@@ -69,7 +69,7 @@ internal sealed class ReloadedFile<T>
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new IOException(e.Message, e);
+            throw new IOException(FileOwner.Explain(e), e);
         }
     }
 }

@@ -12,12 +12,13 @@ public static class DurableFile
     /// <summary>The suffix of a file that is still being written. A leftover file with that name is deleted.</summary>
     public const string Unfinished = ".new";
 
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const int NotSupported = 22; // EINVAL: some network file systems cannot sync a folder
     private const int CloseOnExec = 0x80000; // of Linux
 
     /// <summary>
     /// Writes or replaces a file in one step. Only its owner can read it, and a link of that name is replaced instead
-    /// of followed.
+    /// of followed. If root writes it, as under sudo, the owner is that of the replaced file, or else of the folder.
     /// </summary>
     public static void WritePrivate(string path, string text) => WritePrivate(path, Encoding.UTF8.GetBytes(text));
 
@@ -27,9 +28,10 @@ public static class DurableFile
         var whole = path + Unfinished;
         File.Delete(whole);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = Private;
         using (var file = new FileStream(whole, options))
         {
+            KeepOwner(file, Path.GetFullPath(path));
             file.Write(content);
             file.Flush(flushToDisk: true);
         }
@@ -45,6 +47,23 @@ public static class DurableFile
         else File.Move(path, newPath, overwrite);
 #pragma warning restore RS0030
         SyncFolder(Path.GetDirectoryName(Path.GetFullPath(newPath))!);
+    }
+
+    /// <summary>Keeps a file that root writes readable for the user or the service that it is meant for.</summary>
+    private static void KeepOwner(FileStream file, string path)
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess) return;
+        var folder = Path.GetDirectoryName(path)!;
+
+        // In a folder such as /tmp, anyone could have placed a file there in order to be given the secret.
+        if (File.GetUnixFileMode(folder).HasFlag(UnixFileMode.OtherWrite)) return;
+        var isReplaced = new FileInfo(path) is { Exists: true, LinkTarget: null };
+        if (FileOwner.Of(isReplaced ? path : folder + "/") is not { } owner || !owner.TryApplyTo(file.SafeFileHandle))
+            return;
+
+        // A service often reads root's file through its group.
+        if (isReplaced && owner is { User: 0, Group: not 0 })
+            File.SetUnixFileMode(file.SafeFileHandle, Private | (File.GetUnixFileMode(path) & UnixFileMode.GroupRead));
     }
 
     /// <summary>

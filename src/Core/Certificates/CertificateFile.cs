@@ -36,7 +36,7 @@ internal sealed class CertificateFile(string path, byte[] content)
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new IOException(e.Message, e);
+            throw new IOException(FileOwner.Explain(e), e);
         }
     }
 

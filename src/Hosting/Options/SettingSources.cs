@@ -22,7 +22,7 @@ internal sealed class FileContent(OptionTable table, OptionProblems problems, st
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            problems.Add($"the cluster file {path} cannot be read: {e.Message}");
+            problems.Add($"the cluster file {path} cannot be read: {FileOwner.Explain(e)}");
         }
         return _given.Values;
     }
@@ -100,7 +100,7 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            problems.Add($"{name} names a file that cannot be read: {e.Message}");
+            problems.Add($"{name} names a file that cannot be read: {FileOwner.Explain(e)}");
             return null;
         }
     }
