@@ -57,7 +57,7 @@ internal static class NodeProgram
         catch (Exception e) when (e is StartException or IOException or UnauthorizedAccessException
                                       or OperationCanceledException)
         {
-            WriteError(e.Message);
+            WriteError(FileOwner.Explain(e));
             return ExitCodes.Failed;
         }
     }
@@ -175,7 +175,7 @@ internal static class NodeProgram
         WriteError(e is StartException
             ? $"{node} cannot start: {e.Message}"
             : NodeLogging.LastLine(TimeProvider.System.GetUtcNow(), $"{node} stops: {e.Message}", format));
-        Environment.Exit(ExitCodes.Of(e, hasStarted: true));
+        BoundedExit.Run(ExitCodes.Of(e, hasStarted: true));
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using OrleansKv.TestKit.Processes;
+
 namespace OrleansKv.Storage.Tests;
 
 /// <summary>Files of a store that cleanups and rotations of log files remove, while it runs and after a stop.</summary>
@@ -54,8 +56,29 @@ public sealed class FileCheckTests : IDisposable
                 store.FlushForStop();
             }
             Array.ForEach(Logs(), File.Delete);
+            using (var salvage = StoreSalvage.Open(_folder.Path))
+                Assert.Equal((null, Keys), (salvage.Loss, salvage.Entries().Count()));
             AssertWhole(_folder, revision);
         }
+    }
+
+    /// <summary>The flush hangs when it opens its new log, which is a named pipe without a reader.</summary>
+    [LinuxFact]
+    public async Task A_stop_does_not_wait_for_a_disk_that_hangs()
+    {
+        var store = Open(_folder);
+        store.PutAll(Samples.Keys(Keys), 1, "value");
+        var last = Logs().Max(log => int.Parse(Path.GetFileNameWithoutExtension(log)));
+        string[] pipes = [.. Enumerable.Range(last + 1, 20).Select(n => Path.Combine(_folder.Database, $"{n:d6}.log"))];
+        await ProgramRun.EndAsync(new("mkfifo", pipes));
+
+        var hang = await Task.Run(() => store.FlushAndClose(TimeSpan.FromMilliseconds(200))).Soon();
+        Assert.Contains("could not be closed", hang?.Message);
+        Assert.Contains("in use", Assert.Throws<StoreException>(() => Open(_folder)).Message);
+
+        var readers = pipes.Select(pipe => File.Open(pipe, FileMode.Open, FileAccess.ReadWrite)).ToList();
+        await Poll.UntilAsync("the store is closed", () => !StoreFolder.IsInPlace(_folder.Path));
+        readers.ForEach(reader => reader.Dispose());
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -72,6 +95,7 @@ public sealed class FileCheckTests : IDisposable
         Array.ForEach(Logs(), File.Delete);
         var before = _folder.Content();
         Assert.True(Assert.Throws<StoreException>(() => Open(_folder)).IsDamage);
+        using (var salvage = StoreSalvage.Open(_folder.Path)) Assert.NotNull(salvage.Loss);
         Assert.Equal(before, _folder.Content());
     }
 

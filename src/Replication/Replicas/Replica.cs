@@ -278,8 +278,8 @@ public sealed class Replica : IDisposable
         _writer.Join();
         _writer.Dispose();
         Snapshots.Dispose();
-        if (!HasFailed) (_store as RocksStore)?.FlushForStop();
-        _store.Dispose();
+        if (HasFailed || _store is not RocksStore disk) _store.Dispose();
+        else if (disk.FlushAndClose(RocksStore.LongestStop) is { } hang) _fatal(hang);
     }
 
     /// <summary>Handles a request from catch-up, and returns the reply as a task.</summary>

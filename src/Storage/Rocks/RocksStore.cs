@@ -13,6 +13,9 @@ public sealed class RocksStore : IAcceptorStore
     /// <summary>How long a stop waits for its flush. The log still has every commit if that is too short.</summary>
     private static readonly TimeSpan LongestLastFlush = TimeSpan.FromSeconds(6);
 
+    /// <summary>How long a node waits for its store to flush and close: less than systemd waits for the node.</summary>
+    public static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(12);
+
     private readonly StoreFolder _folder;
     private readonly StoreOptions _options;
     private readonly RocksDatabase _database;
@@ -386,6 +389,22 @@ public sealed class RocksStore : IAcceptorStore
         {
             return false; // a lack of file descriptors, for example, says nothing about the files
         }
+    }
+
+    /// <summary>
+    /// Runs <see cref="FlushForStop"/> and closes the store. Any of their system calls can hang on a frozen disk, so
+    /// they run on another thread, which keeps the folder locked until it has finished.
+    /// </summary>
+    /// <returns>An error if that thread has not finished within the limit; otherwise null.</returns>
+    public StoreException? FlushAndClose(TimeSpan limit)
+    {
+        var closing = Task.Factory.StartNew(
+            () =>
+            {
+                using (this) FlushForStop();
+            },
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return closing.Wait(limit) ? null : StoreErrors.NotClosed(_folder.Path, limit);
     }
 
     /// <summary>

@@ -73,7 +73,7 @@ internal static class StoreOpening
         }
     }
 
-    private static bool HasNoLog(string folder)
+    public static bool HasNoLog(string folder)
     {
         try
         {

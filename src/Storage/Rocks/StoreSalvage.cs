@@ -34,7 +34,7 @@ public sealed class StoreSalvage : IDisposable
             return;
         }
         Loss = StoreErrors.WithoutAdvice(loss);
-        _database = Open(isSalvage: true);
+        _database = Open(StoreOptions.Default with { IsSalvage = true });
         _meta = TryLoad(_database, out _) ?? _meta;
     }
 
@@ -129,7 +129,10 @@ public sealed class StoreSalvage : IDisposable
         RocksDatabase? database = null;
         try
         {
-            database = Open(isSalvage: false);
+            // Without logs, the store is whole only after a clean stop. Otherwise the inspection throws.
+            var needsNoLog = StoreOpening.HasNoLog(_folder)
+                && StoreOpening.Inspect(_folder, StoreOptions.Default) is not null;
+            database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });
             meta = TryLoad(database, out loss);
             if (meta is not null && (loss = meta.State.Loss ?? LossBeside(meta)) is null) return database;
         }
@@ -168,8 +171,8 @@ public sealed class StoreSalvage : IDisposable
         }
     }
 
-    private RocksDatabase Open(bool isSalvage) => new(
-        _folder, StoreFolder.DatabaseIn(_folder), StoreOptions.Default with { IsSalvage = isSalvage }, readOnly: true);
+    private RocksDatabase Open(StoreOptions options) =>
+        new(_folder, StoreFolder.DatabaseIn(_folder), options, readOnly: true);
 
     /// <returns>Null when the key has no entry, or it cannot be read.</returns>
     private Entry? Read(Key key)
