@@ -80,9 +80,12 @@ internal sealed class NodeBackups
 
     private async Task RepeatAsync(Func<Task> work, CancellationToken stop)
     {
-        using var timer = new PeriodicTimer(Tick, _time);
-        do await Task.Run(work, stop);
-        while (await timer.WaitForNextTickAsync(stop));
+        // Not a PeriodicTimer: if its constructor runs out of memory, its finalizer ends the process.
+        while (true)
+        {
+            await Task.Run(work, stop);
+            await Task.Delay(Tick, _time, stop);
+        }
     }
 
     private Task TickAsync(BackupSchedule schedule, CancellationToken stop)

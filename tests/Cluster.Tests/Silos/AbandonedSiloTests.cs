@@ -110,6 +110,15 @@ public sealed class AbandonedSiloTests : IDisposable
         Assert.InRange((await MembershipRows.LatestAsync(membership, "A"))!.Generation, ahead + 1, int.MaxValue);
     }
 
+    /// <remarks>docs/internals/architecture.md, Loops.</remarks>
+    [Fact]
+    public async Task A_silo_starts_after_its_runner_has_thrown()
+    {
+        var time = new FailingTime();
+        await RunSiloAsync(MembershipOptions.Quorum, SiloState.Up, time: time);
+        Assert.True(time.HasFailed);
+    }
+
     private static async Task NoLoopRunsAsync()
     {
         var before = ThreadPool.CompletedWorkItemCount;
@@ -120,7 +129,8 @@ public sealed class AbandonedSiloTests : IDisposable
 
     /// <summary>Runs the silo of A until it is in this state, and stops it.</summary>
     /// <param name="then">What happens before it is stopped.</param>
-    private async Task RunSiloAsync(MembershipOptions membership, SiloState state, Func<SiloRunner, Task>? then = null)
+    private async Task RunSiloAsync(
+        MembershipOptions membership, SiloState state, Func<SiloRunner, Task>? then = null, TimeProvider? time = null)
     {
         var node = new NodeOptions(A, _folder.Path, _nodes, new());
         await using var host = NodeEnvironment.NewReplica(
@@ -132,7 +142,7 @@ public sealed class AbandonedSiloTests : IDisposable
         };
         await using (var runner = new SiloRunner(
             host, node with { Nodes = nodes }, SiloSettings.Of(node, membership), NullLoggerFactory.Instance,
-            TimeProvider.System, Fail,
+            time ?? TimeProvider.System, Fail,
             state == SiloState.Down ? TimeSpan.FromSeconds(3) : Poll.Patience))
         {
             var engine = NodeEnvironment.NewEngine(host, new());
@@ -168,6 +178,19 @@ public sealed class AbandonedSiloTests : IDisposable
     }
 
     private static void Fail(Exception e) => Environment.FailFast("A replica failed.", e);
+
+    /// <summary>A real clock that runs out of memory when it is first read, before any silo is built.</summary>
+    private sealed class FailingTime : TimeProvider
+    {
+        public bool HasFailed { get; private set; }
+
+        public override long GetTimestamp()
+        {
+            if (HasFailed) return base.GetTimestamp();
+            HasFailed = true;
+            throw new InsufficientMemoryException();
+        }
+    }
 
     /// <summary>Notes an object of each silo that lives as long as its host.</summary>
     private sealed class StartedSilos : IObserver<SiloLifecycleEvents.LifecycleEvent>

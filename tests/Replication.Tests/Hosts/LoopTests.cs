@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Consensus;
+using OrleansKv.Engine;
 using OrleansKv.Hosting;
+using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Listing;
@@ -40,6 +42,33 @@ public sealed class LoopTests
         await host.StartAsync();
 
         await Poll.UntilAsync("all loops run again", () => time.Missing is "", state: () => time.Missing);
+        Assert.Empty(fatal);
+    }
+
+    /// <summary>The disk has an older level, which cannot be raised while the other node is away.</summary>
+    [Fact]
+    public async Task The_loops_of_upgrades_and_backups_run_again_after_they_have_thrown()
+    {
+        using var folder = new TempFolder();
+        var time = new FailingTime("LevelRaiser.RunAsync", "NodeBackups.RepeatAsync", "NodeBackups.RepeatAsync");
+        var nodes = NodeSet.First(2).ToArray()
+            .ToDictionary(node => node, _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
+        var options = new NodeOptions(Samples.A, folder["data"], nodes, HostCluster.Quick)
+        {
+            Backup = new() { Folder = folder["backups"] },
+        };
+        var fatal = new ConcurrentQueue<Exception>();
+        var store = new MemoryStore(Samples.A, Guid.NewGuid()) { Level = FeatureLevel.Oldest - 1 };
+        await using var host =
+            NodeEnvironment.NewReplica(options, store, NullLoggerFactory.Instance, time, fatal.Enqueue);
+        await host.StartAsync();
+        using var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), time);
+        using var stop = new CancellationTokenSource();
+        var backingUp = new NodeBackups(options, host, engine, NullLogger.Instance).RunAsync(stop.Token);
+
+        await Poll.UntilAsync("all loops run again", () => time.Missing is "", state: () => time.Missing);
+        await stop.CancelAsync();
+        await backingUp.Soon();
         Assert.Empty(fatal);
     }
 
