@@ -70,7 +70,12 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
             await ((Task)reading).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             isAbandoned = reading.IsCanceled; // on a busy machine, the page may be there first
-            Assert.Equal(before + (isAbandoned ? 0 : 1), _cluster["A"].Replica.Snapshots.Count);
+
+            // A release may touch the disk, so it runs on another thread. The wait is too short for an idle timeout.
+            var expected = before + (isAbandoned ? 0 : 1);
+            await Poll.UntilAsync(
+                $"A keeps {expected} snapshots", () => _cluster["A"].Replica.Snapshots.Count == expected,
+                TimeSpan.FromSeconds(Replicas.ReplicaSnapshots.MaxIdle / 2));
         }
     }
 
