@@ -40,9 +40,10 @@ public sealed class AmnesiaTests(BareCluster shared, ITestOutputHelper output) :
     /// </summary>
     internal static async Task PutWithoutVoteAsync(LocalCluster cluster, string key)
     {
+        var old = (await cluster.C.Client.GetAsync(key)).MustBe(200).Value();
         var put = await cluster.A.Client.PutAsync(key, "100");
         Assert.True(put.Status is 200 or 503, $"{put}");
-        Assert.Equal(put.IsSuccess, (await cluster.C.Client.GetAsync(key)).MustBe(200).Value() == "100");
+        Assert.Equal(put.IsSuccess ? "100" : old, (await cluster.C.Client.GetAsync(key)).MustBe(200).Value());
     }
 
     private static async Task StandsWithoutVoteAsync(LocalCluster cluster)

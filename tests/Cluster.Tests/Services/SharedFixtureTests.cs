@@ -92,16 +92,18 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
         var patient = Options.Create(new OrleansKvCacheOptions { Deadline = TimeSpan.FromMinutes(1) });
         var cache = new OrleansKvCache(_cluster.Client, patient, TimeProvider.System);
         await cache.SetAsync(_key, [1], new() { SlidingExpiration = Hour });
+        const int Jumps = 4;
         var unknown = 0;
         var jumps = JumpAsync();
         var counts = await Task.WhenAll(CountAsync(_cluster.Client), CountAsync(_cluster.ClientOverHttp));
         await jumps;
         Assert.InRange(await _cluster.Client.GetAsync<int>(_key), counts.Sum(), counts.Sum() + unknown);
+        Assert.InRange(unknown, 0, Jumps * counts.Length); // only the calls in flight at a jump
         Assert.All(counts, count => Assert.NotEqual(0, count));
 
         async Task JumpAsync()
         {
-            for (var i = 0; i < 4; i++)
+            for (var i = 0; i < Jumps; i++)
             {
                 if (i == 1) _cluster.LoseAnswers(_key);
                 await _cluster.AdvanceTimeAsync(Hour / 2);
@@ -119,7 +121,7 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
                     await store.IncrementAsync(_key);
                     count++;
                 }
-                catch (OutcomeUnknownException)
+                catch (OutcomeUnknownException e) when (e.IsForgotten)
                 {
                     // A retry on a busy key cannot be dated across a jump (rule R148).
                     Interlocked.Increment(ref unknown);

@@ -46,7 +46,7 @@ internal sealed class FaultLoad : IAsyncDisposable
     public string Prefix => $"{_prefix}/";
 
     /// <summary>Whether a 507 is justified: while one node is full, a busy machine can make another one late.</summary>
-    public bool AllowsFullDisks { get; init; }
+    public Func<bool> AllowsFullDisks { get; init; } = () => false;
 
     public Recorder Recorder { get; } = new();
 
@@ -121,7 +121,7 @@ internal sealed class FaultLoad : IAsyncDisposable
 
     private void Judge(string key, Answer answer)
     {
-        if (answer.Status == 507 && AllowsFullDisks) return;
+        if (answer.Status == 507 && AllowsFullDisks()) return;
         if (answer.Status is not (404 or 412 or 503) && !answer.IsSuccess && !answer.IsUnknown)
             _violations.Enqueue($"{key}: {answer}");
         if (answer is { Status: 503, TellsWhenToRetry: false })

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace OrleansKv.Faults.Together;
 
 /// <summary>64 callers with the default client increment one key, while its owner is paused and killed.</summary>
+/// <remarks>The last third of the faults come in quick succession, where only "at most once" is promised.</remarks>
 public sealed class BusyCounterTests(ITestOutputHelper output)
 {
     private const int CallerCount = 64;
@@ -43,6 +44,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         await CallersReturnAsync();
         for (var i = 1; i <= faults; i++)
         {
+            callers.AllowsForgotten = i > faults * 2 / 3;
             // After a failure, an Orleans client uses one gateway for a while, which need not be the owner.
             if (overOrleans) victim = cluster.Nodes[i % 3];
             // The first is long enough for the client to retry elsewhere, and too short for the node to notice.
@@ -65,7 +67,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
         async Task RecoverAsync()
         {
             await victim.JoinedAsync();
-            await Task.WhenAll(CallersReturnAsync(), Callers.SeparateFaultsAsync());
+            await Task.WhenAll(CallersReturnAsync(), callers.SeparateFaultsAsync());
         }
 
         // The client avoids a node that has failed for a while. A fault in that time would meet none of its requests.

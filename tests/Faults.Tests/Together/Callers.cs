@@ -14,10 +14,19 @@ internal sealed class Callers : IAsyncDisposable
     private readonly List<Task> _loops = [];
     private volatile bool _isStopping;
     private int _refused;
+    private int _forgotten;
     private (TimeSpan Took, string Name, string Phase) _longest;
 
     /// <summary>The current fault, for the messages.</summary>
     public string Phase { get; set; } = Beginning;
+
+    /// <summary>
+    /// Whether faults come in quick succession. An outcome may then be forgotten, but nothing may be applied twice.
+    /// </summary>
+    public bool AllowsForgotten { get; set; }
+
+    /// <summary>Whether a disk is full, or the cluster is recovering from that, so that a 507 is justified.</summary>
+    public bool AllowsFullDisks { get; set; }
 
     public bool HasViolations => !_violations.IsEmpty;
 
@@ -34,6 +43,20 @@ internal sealed class Callers : IAsyncDisposable
     {
         _rounds[name] = 0;
         _loops.AddRange(Enumerable.Range(0, callers).Select(_ => Task.Run(() => LoopAsync(name, every, round))));
+    }
+
+    /// <summary>Awaits a change, and calls back before it throws if the outcome is unknown.</summary>
+    public static async Task<T> NotingDoubtAsync<T>(Task<T> change, Action note)
+    {
+        try
+        {
+            return await change;
+        }
+        catch (OutcomeUnknownException)
+        {
+            note();
+            throw;
+        }
     }
 
     public void Check(bool holds, string violation)
@@ -53,9 +76,9 @@ internal sealed class Callers : IAsyncDisposable
     /// <summary>
     /// Waits until a retry no longer searches back to the last fault; a node adds six seconds to its age. A fault can
     /// leave some ids of a busy key on one node alone (rule R70), so outcomes may be forgotten if the next one comes
-    /// sooner.
+    /// sooner. Does not wait if that is allowed.
     /// </summary>
-    public static Task SeparateFaultsAsync() => HoldAsync(seconds: 7);
+    public Task SeparateFaultsAsync() => AllowsForgotten ? Task.CompletedTask : HoldAsync(seconds: 7);
 
     /// <summary>Lets the calls in progress finish.</summary>
     public Task StopAsync()
@@ -68,6 +91,7 @@ internal sealed class Callers : IAsyncDisposable
 
     public override string ToString() => string.Join('\n', [
         $"{string.Join(", ", _rounds.Select(kind => $"{kind.Value} {kind.Key}"))}; {_refused} refused, "
+        + $"{_forgotten} forgotten, "
         + $"{_violations.Count} violations; longest: {_longest.Took.TotalSeconds:0.00} s of {_longest.Name}, "
         + $"in {_longest.Phase}",
         .. _violations.Take(10), .. _violations.Skip(10).TakeLast(10),
@@ -91,6 +115,10 @@ internal sealed class Callers : IAsyncDisposable
             catch (Exception e) when (e is ChangeNotAppliedException or StoreUnavailableException or LockLostException)
             {
                 Interlocked.Increment(ref _refused);
+            }
+            catch (OutcomeUnknownException e) when (e.IsForgotten && AllowsForgotten)
+            {
+                Interlocked.Increment(ref _forgotten);
             }
             catch (Exception e)
             {

@@ -6,13 +6,14 @@ namespace OrleansKv.Faults.Together;
 internal sealed class Counter(string key, Callers callers)
 {
     private readonly HashSet<long> _sums = [];
+    private int _unknown;
 
     public Task IncrementAsync(IKeyValueClient client) => IncrementAsync(name => client.IncrementAsync(name));
 
     /// <param name="increment">Gets the key, and returns the sum.</param>
     public async Task IncrementAsync(Func<string, Task<long>> increment)
     {
-        var sum = await increment(key);
+        var sum = await Callers.NotingDoubtAsync(increment(key), () => Interlocked.Increment(ref _unknown));
         lock (_sums) callers.Check(_sums.Add(sum), $"two increments of {key} returned {sum}");
     }
 
@@ -20,6 +21,8 @@ internal sealed class Counter(string key, Callers callers)
     public async Task VerifyAsync(IKeyValueClient client)
     {
         var value = await client.GetAsync<long>(key);
-        callers.Check(value == _sums.Count, $"{key} is {value} after {_sums.Count} acknowledged increments");
+        callers.Check(
+            value >= _sums.Count && value <= _sums.Count + _unknown,
+            $"{key} is {value} after {_sums.Count} acknowledged increments and {_unknown} unknown ones");
     }
 }

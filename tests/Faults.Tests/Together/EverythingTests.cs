@@ -7,7 +7,9 @@ namespace OrleansKv.Faults.Together;
 /// <summary>All features and all faults of one node in the same run: what breaks only where two of them meet.</summary>
 public sealed class EverythingTests(ITestOutputHelper output)
 {
-    /// <summary>One round of the faults, or as many as begin within KV_FAULTS minutes.</summary>
+    /// <summary>
+    /// One round of the faults, or as many as begin within KV_FAULTS minutes, and then three in quick succession.
+    /// </summary>
     [NetworkFact]
     public async Task Sums_are_exact_each_job_is_done_once_and_nothing_stays_reserved()
     {
@@ -26,15 +28,12 @@ public sealed class EverythingTests(ITestOutputHelper output)
             callers.Start("runs of kv", 1, every: 4000, maintenance.StepAsync);
             do
             {
-                foreach (var fault in cluster.Round().TakeWhile(_ => !callers.HasViolations))
-                {
-                    output.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {callers.Phase = fault.Name}");
-                    await fault.RunAsync();
-                    await Task.WhenAll(callers.ProgressAsync(), Callers.SeparateFaultsAsync());
-                }
+                await InjectAsync(cluster.Round());
                 Results.Append("progress.log", $"{time.Elapsed:hh\\:mm\\:ss} {callers}");
             }
             while (!callers.HasViolations && (!maintenance.HasDoneAll || time.Elapsed.TotalMinutes < Settings.Minutes));
+            callers.AllowsForgotten = true;
+            await InjectAsync(cluster.Round().Take(3));
             await callers.StopAsync();
             callers.Phase = "the end";
             await shop.VerifyAsync();
@@ -45,6 +44,16 @@ public sealed class EverythingTests(ITestOutputHelper output)
         {
             output.WriteLine($"seed {Settings.Seed}, {time.Elapsed:hh\\:mm\\:ss}: {callers}");
             Results.Write("everything.log", cluster.Log);
+        }
+
+        async Task InjectAsync(IEnumerable<(string Name, Func<Task> RunAsync)> faults)
+        {
+            foreach (var fault in faults.TakeWhile(_ => !callers.HasViolations))
+            {
+                output.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {callers.Phase = fault.Name}");
+                await fault.RunAsync();
+                await Task.WhenAll(callers.ProgressAsync(), callers.SeparateFaultsAsync());
+            }
         }
     }
 

@@ -13,7 +13,7 @@ namespace OrleansKv.Faults.Together;
 /// </summary>
 internal sealed class RemoteOrleansClient : IAsyncDisposable
 {
-    private const string Refused = "refused";
+    private const string Refused = "refused", Forgotten = "forgotten";
 
     private readonly ConcurrentDictionary<string, TaskCompletionSource<string>> _open = [];
     private readonly Process _process;
@@ -52,6 +52,7 @@ internal sealed class RemoteOrleansClient : IAsyncDisposable
         lock (_open) _process.StandardInput.WriteLine($"{id} {way} {key}");
         var end = await call.Task.Soon();
         if (end == Refused) throw new StoreUnavailableException(end);
+        if (end == Forgotten) throw new OutcomeUnknownException($"{way}: {end}") { IsForgotten = true };
         return long.TryParse(end, out var sum) ? sum : throw new InvalidOperationException($"{way}: {end}");
     }
 
@@ -77,6 +78,7 @@ internal sealed class RemoteOrleansClient : IAsyncDisposable
         }
         catch (Exception e)
         {
+            if (e is OutcomeUnknownException { IsForgotten: true }) return Forgotten;
             return e is ChangeNotAppliedException ? Refused : $"{e.GetType().Name} {e.Message}".ReplaceLineEndings(" ");
         }
     }

@@ -24,6 +24,12 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOr
     private Task _watching = Task.CompletedTask;
     private long _guarded;
 
+    // The changes whose outcome is unknown. Each may have been applied once, or not at all.
+    private readonly ConcurrentBag<(int From, int To, int Amount)> _unknownTransfers = [];
+    private readonly ConcurrentDictionary<string, bool> _unknownPushes = [];
+    private int _unknownTakes;
+    private int _unknownGuarded;
+
     public async Task StartAsync()
     {
         await bank.TransactAsync(new Transaction().Then(Accounts.Select(key => new BatchOperation.Increment(key, 0))));
@@ -47,14 +53,19 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOr
     {
         await _busy.VerifyAsync(store);
         await _quiet.VerifyAsync(store);
-        foreach (var (account, expected) in (await bank.GetManyAsync<long>(Accounts)).Zip(_balances))
-            callers.Check(account?.Value == expected, $"an account has {account?.Value}, not {expected}");
+        foreach (var (i, account) in (await bank.GetManyAsync<long>(Accounts)).Index())
+            callers.Check(
+                PossibleBalances(i).Contains(account?.Value), $"an account has {account?.Value}, not {_balances[i]}");
         var guarded = await store.GetAsync<long>(Guarded);
-        callers.Check(guarded == _guarded, $"{_guarded} holders of the lease have counted to {guarded}");
+        callers.Check(
+            guarded >= _guarded && guarded <= _guarded + _unknownGuarded,
+            $"{_guarded} holders of the lease have counted to {guarded}");
         for (var hasMore = true; hasMore;) hasMore = await TakeAsync();
         foreach (var key in _pushed.Keys.Union(_taken.Keys))
         {
             var (pushed, taken) = (_pushed.GetValueOrDefault(key), _taken.GetValueOrDefault(key));
+            if (pushed is null && _unknownPushes.TryRemove(taken!, out _)) continue;
+            if (taken is null && _unknownTakes-- > 0) continue;
             callers.Check(pushed == taken, $"{key} was pushed as '{pushed}' and taken as '{taken}'");
         }
         var last = await store.ListAsync(Watched).ToListAsync();
@@ -70,12 +81,22 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOr
         _end.Dispose();
     }
 
+    private HashSet<long?> PossibleBalances(int account)
+    {
+        HashSet<long?> possible = [_balances[account]];
+        foreach (var (from, to, amount) in _unknownTransfers)
+            if (account == from || account == to)
+                possible.UnionWith([.. possible.Select(balance => balance + (account == to ? amount : -amount))]);
+        return possible;
+    }
+
     private async Task TransferAsync()
     {
         var (from, amount) = (Random.Shared.Next(Accounts.Length), Random.Shared.Next(1, 1000));
         var to = (from + Random.Shared.Next(1, Accounts.Length)) % Accounts.Length;
-        await bank.TransactAsync(new Transaction().Then(
+        var transfer = bank.TransactAsync(new Transaction().Then(
             new BatchOperation.Increment(Accounts[from], -amount), new BatchOperation.Increment(Accounts[to], amount)));
+        await Callers.NotingDoubtAsync(transfer, () => _unknownTransfers.Add((from, to, amount)));
         Interlocked.Add(ref _balances[from], -amount);
         Interlocked.Add(ref _balances[to], amount);
     }
@@ -89,13 +110,16 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOr
     private async Task PushAsync()
     {
         var job = $"{Guid.NewGuid()}";
-        var key = await store.PushAsync(Jobs, Value.FromText(job));
+        var key = await Callers.NotingDoubtAsync(
+            store.PushAsync(Jobs, Value.FromText(job)), () => _unknownPushes[job] = true);
         callers.Check(_pushed.TryAdd(key, job), $"two pushes got {key}");
     }
 
     private async Task<bool> TakeAsync()
     {
-        if (await store.TakeAsync(new() { Prefix = Jobs }) is not { } job) return false;
+        var job = await Callers.NotingDoubtAsync(
+            store.TakeAsync(new() { Prefix = Jobs }), () => Interlocked.Increment(ref _unknownTakes));
+        if (job is null) return false;
         callers.Check(_taken.TryAdd(job.Key, Encoding.UTF8.GetString(job.Value!.Bytes.Span)), $"{job.Key} came twice");
         return true;
     }
@@ -104,7 +128,8 @@ internal sealed class Shop(IKeyValueClient store, IKeyValueClient bank, RemoteOr
     private async Task CountUnderLeaseAsync()
     {
         await using var lease = await store.AcquireLockAsync("guard");
-        await lease.SetAsync(Guarded, await store.GetAsync<long>(Guarded) + 1);
+        var next = await store.GetAsync<long>(Guarded) + 1;
+        await Callers.NotingDoubtAsync(lease.SetAsync(Guarded, next), () => Interlocked.Increment(ref _unknownGuarded));
         Interlocked.Increment(ref _guarded);
     }
 

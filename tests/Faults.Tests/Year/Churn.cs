@@ -79,7 +79,9 @@ internal sealed class Churn(IKeyValueClient store, YearPlan plan, Callers caller
         foreach (var (key, result) in results)
         {
             if (result is WriteResult.Unknown) _doubtful.Enqueue(key);
-            else if (result is not (WriteResult.Committed or WriteResult.NotApplied or WriteResult.InsufficientStorage))
+            else if (result is WriteResult.InsufficientStorage)
+                callers.Check(callers.AllowsFullDisks, $"a put of {key} found no room, but no disk is full");
+            else if (result is not (WriteResult.Committed or WriteResult.NotApplied))
                 callers.Check(false, $"a put of {key} ended as {result}");
         }
         return [.. results.Where(put => put.Result is WriteResult.Committed).Select(put => put.Key)];

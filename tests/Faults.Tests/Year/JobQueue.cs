@@ -35,7 +35,8 @@ internal sealed class JobQueue(IKeyValueClient store, Callers callers)
             var key = await store.PushAsync(Prefix, Value.FromText("job"));
             callers.Check(_pushed.TryAdd(key, true), $"two pushes got {key}");
         }
-        catch (Exception e) when (e is OutcomeUnknownException or InsufficientStorageException)
+        catch (Exception e)
+            when (e is OutcomeUnknownException || (e is InsufficientStorageException && callers.AllowsFullDisks))
         {
             // The job was not acknowledged, so it need not be taken.
         }

@@ -73,7 +73,8 @@ internal sealed class Tickets(LocalCluster cluster, Churn churn, YearPlan plan, 
         {
             var each = answer with { Status = result.GetProperty("status").GetInt32(), Body = result.GetRawText() };
             if (each.IsSuccess) taken[key] = each.Body;
-            else callers.Check(each.IsUnknown || each.Status is 503 or 507, $"a getdel got {each.Body}");
+            else if (each.Status == 507) callers.Check(callers.AllowsFullDisks, $"a getdel got {each.Body}");
+            else callers.Check(each.IsUnknown || each.Status == 503, $"a getdel got {each.Body}");
         }
         return taken;
     }

@@ -10,13 +10,15 @@ internal sealed class YearFaults(LocalCluster cluster, YearPlan plan, int seed)
 
     private readonly Random _random = new(seed);
 
+    public static bool FillsDisk(int turn) => turn % Kinds == 1;
+
     /// <summary>The fault of a turn. Within nine turns, each kind hits each node.</summary>
     public (string Name, Func<Task> RunAsync) Of(int turn)
     {
         var (round, kind) = Math.DivRem(turn, Kinds);
         var node = cluster.Nodes[(round + kind) % cluster.Nodes.Count];
         var seconds = plan.LongestFault.TotalSeconds * (0.25 + (0.75 * _random.NextDouble()));
-        if (kind == 1) return ($"{node.Name} is full", () => FillAsync(node, seconds));
+        if (FillsDisk(turn)) return ($"{node.Name} is full", () => FillAsync(node, seconds));
         if (kind == 2) return ($"{node.Name} lags", () => LagAsync(node, seconds));
 
         // A restart would hide a leak, so A keeps running after its first one.

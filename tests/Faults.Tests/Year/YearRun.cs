@@ -49,7 +49,7 @@ internal sealed class YearRun : IAsyncDisposable
         await _churn.FillArchiveAsync();
         await using var recorded = new FaultLoad(_cluster.Nodes, seed, pause: TimeSpan.FromSeconds(1))
         {
-            AllowsFullDisks = true,
+            AllowsFullDisks = () => _callers.AllowsFullDisks,
         };
         await _leases.StartAsync();
         _churn.Start();
@@ -97,6 +97,7 @@ internal sealed class YearRun : IAsyncDisposable
         {
             var fault = faults.Of(turn);
             _callers.Phase = fault.Name;
+            _callers.AllowsFullDisks = YearFaults.FillsDisk(turn);
             await fault.RunAsync();
             _callers.Phase = $"after {fault.Name}";
             var recovery = await Poll.UntilAsync(
@@ -104,6 +105,8 @@ internal sealed class YearRun : IAsyncDisposable
                 async () => (await Task.WhenAll(_cluster.Nodes.Select(HasRecoveredAsync))).All(has => has),
                 Patience, () => _cluster.Log);
             _callers.Phase = "no fault";
+            if (_callers.AllowsFullDisks) await _callers.ProgressAsync(); // refusals may still be on their way
+            _callers.AllowsFullDisks = false;
             Results.Append(
                 "progress.log",
                 $"turn {turn + 1}/{_plan.Turns}: {fault.Name}, recovered in {recovery.TotalSeconds:0} s; {Summary}");

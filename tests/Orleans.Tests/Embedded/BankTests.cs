@@ -106,28 +106,35 @@ public sealed class BankTests(ITestOutputHelper output)
 
     private void Report(string what, TimeSpan time) => output.WriteLine($"{what}: {time.TotalSeconds:0.00} s");
 
-    /// <summary>The last silo is lost, and comes back; the requests go to the others.</summary>
+    /// <summary>One silo is lost, and comes back; the requests go to the others.</summary>
     private async Task LoseOneAsync(int signal)
     {
         await using var bank = new BankCluster();
         await bank.StartAsync(BankCluster.All);
-        var depositors = await DepositAsync(bank, [0, 1], async all =>
+
+        // Orleans may place all accounts on one silo, so the one with the first account is among the survivors.
+        var lost = (await bank.ViewAsync(0, Accounts[0])).Silo == 2 ? 1 : 2;
+        var depositors = await DepositAsync(bank, [.. BankCluster.All.Except([lost])], async all =>
         {
             var since = Stopwatch.GetTimestamp();
-            bank[2].Signal(signal);
+            bank[lost].Signal(signal);
             await Task.Delay(FaultLength);
-            var others = all.Where(depositor => depositor.Home != 2).ToDictionary(d => d, d => d.Acknowledged);
-            await Poll.UntilAsync(
-                "the others write", () => others.All(d => d.Key.Acknowledged > d.Value + 5), BeforeEviction,
-                () => bank.Logs);
-            var gap = others.Keys.Select(depositor => depositor.LongestGap(since)).DefaultIfEmpty().Max();
+            var others = all.Where(depositor => depositor.Home != lost).ToDictionary(d => d, d => d.Acknowledged);
+            Assert.NotEmpty(others);
+
+            // Each step has its own deadline, which demands lasting progress but no particular speed.
+            for (var deposits = 5; deposits <= 200; deposits += 5)
+                await Poll.UntilAsync(
+                    "the others write", () => others.All(d => d.Key.Acknowledged > d.Value + deposits), BeforeEviction,
+                    () => bank.Logs);
+            var gap = others.Keys.Max(depositor => depositor.LongestGap(since));
             Report($"longest gap of {others.Count} grains of the others", gap);
-            await bank.KillAsync(2);
+            await bank.KillAsync(lost);
             var before = all.ToDictionary(d => d, d => d.Acknowledged);
-            await bank.StartAsync(2);
+            await bank.StartAsync(lost);
             await Poll.UntilAsync(
                 "all write", () => before.All(d => d.Key.Acknowledged > d.Value + 5), state: () => bank.Logs);
         });
-        foreach (var depositor in depositors) depositor.Check((await bank.ViewAsync(2, depositor.Account)).Balance);
+        foreach (var depositor in depositors) depositor.Check((await bank.ViewAsync(lost, depositor.Account)).Balance);
     }
 }
