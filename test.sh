@@ -158,6 +158,11 @@ if [[ -n $coverage ]]; then
     -targetdir:"$coverage" -reporttypes:'Html;TextSummary' -verbosity:Error &&
     grep -E '^[A-Za-z].*%|^  (Line|Branch) coverage' "$coverage/Summary.txt" || code=1
 fi
+if [[ $tier == 2 ]]; then
+  echo 'The twenty slowest tests:'
+  sed -nE 's/.*<UnitTestResult .* testName="([^"]*)".* duration="([0-9:]+(\.[0-9])?).*/  \2  \1/p' "$logs"/*.trx |
+    LC_ALL=C sort -r | sed -n 's/&quot;/"/g; s/ OrleansKv\./ /; 1,20p' | cut -c 1-200
+fi
 # Each failure with its message and its place, and each project that crashed or hung.
 awk '/^  Failed / { left = 200 }  /^The (active test run was aborted|test running when)/ { left = 20 }
      /^  Stack Trace:/ && left > 0 { left = 8 }  /^  Standard Output|^[A-Za-z]+! +- |^Test run for/ { left = 0 }
