@@ -67,8 +67,10 @@ internal sealed class GroupSignals(Process shell, TimeProvider time) : IDisposab
     private bool IsReported(int signal)
     {
         _answer ??= AskAsync();
+#pragma warning disable RS0030 // a signal handler cannot await
         if (!_answer.Wait(AnswerTimeout)) return false;
         foreach (var received in _answer.Result) _reported[received] = time.GetTimestamp();
+#pragma warning restore RS0030
         _answer = null;
         return _reported.TryGetValue(signal, out var last) && time.GetElapsedTime(last) < SameRequest;
     }

@@ -404,7 +404,9 @@ public sealed class RocksStore : IAcceptorStore
                 using (this) FlushForStop();
             },
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+#pragma warning disable RS0030 // closing a store blocks its caller in any case
         return closing.Wait(limit) ? null : StoreErrors.NotClosed(_folder.Path, limit);
+#pragma warning restore RS0030
     }
 
     /// <summary>

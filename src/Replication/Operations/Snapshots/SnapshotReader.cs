@@ -80,7 +80,8 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 
     /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
     /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
-    private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(string? reader, CancellationToken cancellation)
+    private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(
+        string? reader, CancellationToken cancellation)
     {
         var deadline = cluster.Clock.Deadline;
         while (true)
