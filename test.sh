@@ -13,6 +13,7 @@ usage='./test.sh [options]     without options, the first tier: it needs only th
   --in-turn             one project at a time
   --seed S              repeat one simulation, or with --faults one sequence of faults
   --soak [MINUTES]      simulate new seeds (default 10)
+  --known-seeds         run the negative controls, and record the seeds that catch them
   --faults [MINUTES]    real nodes under random faults (default 30)
   --compare-etcd        the same faults for this store and for etcd
   --coverage            measure which lines and branches of src/ the tests reach, in obj/coverage'
@@ -31,6 +32,7 @@ while (($#)); do
       export KV_SOAK=$minutes; project=Simulation requested+='|OnRequest=soak' ;;
     --faults) minutes=30; if [[ ${2:-} =~ ^[0-9]+$ ]]; then minutes=$2; shift; fi
       export KV_FAULTS=$minutes; requested+='|OnRequest=faults' ;;
+    --known-seeds) project=Simulation requested+='|FullyQualifiedName~ControlTests' ;;
     --compare-etcd) export KV_COMPARE=1; requested+='|OnRequest=etcd' ;;
     --coverage) coverage=$PWD/obj/coverage jobs=1 ;;
     -h | --help) echo "$usage"; exit ;;
@@ -153,6 +155,10 @@ code=$?
 read -r passed failed skipped < <(awk '{ p += $4; f += $6; s += $8 } END { print p+0, f+0, s+0 }' "$logs/summary.txt")
 
 [[ -z $requested && $part != year ]] || cat "$KV_RESULTS"/*.md 2>/dev/null
+if [[ $requested == *ControlTests* ]] && ((code == 0 && passed > 0)); then
+  awk '/^  caught by seed / && $4 > 2 { print substr($0, index($0, ": ") + 2) "\t" $4 }' "$KV_REPORT" |
+    LC_ALL=C sort >tests/Simulation.Tests/Mutants/known-seeds.txt
+fi
 if [[ -n $coverage ]]; then
   dotnet tool restore >/dev/null && dotnet reportgenerator -reports:"$logs/*/coverage.cobertura.xml" \
     -targetdir:"$coverage" -reporttypes:'Html;TextSummary' -verbosity:Error &&

@@ -40,7 +40,7 @@ public sealed class StoppedUpgradeTests(ITestOutputHelper output)
     public async Task A_cluster_that_was_killed_under_load_opens_without_one_voter(string commit)
     {
         await using var cluster = await StartAsync(commit);
-        var (load, mixed) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1));
+        var (load, mixed) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1, expires: false));
         var (id, sent) = (Guid.NewGuid(), System.Diagnostics.Stopwatch.StartNew());
         var first = await cluster.A.Client.IncrementAsync("once", id);
         var hasLocks = commit is ReleasedProgram.Level3 or ReleasedProgram.Level4;

@@ -26,7 +26,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await using var cluster = new LocalCluster(membership: "quorum");
         foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
-        var (load, mixed, time) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1), Stopwatch.StartNew());
+        var load = new Load(cluster.Nodes);
+        var mixed = new MixedLoad(cluster.Nodes, 1, expires: false);
+        var time = Stopwatch.StartNew();
         using var clients = new SteadyClients(cluster.Nodes);
         var retrying = new RetryingClients(cluster.Nodes);
         var pairs = new PairedCounters(cluster.Nodes);

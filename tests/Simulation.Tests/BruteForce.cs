@@ -8,15 +8,18 @@ namespace OrleansKv.Simulation;
 internal static class BruteForce
 {
     public static bool Holds(IReadOnlyList<Operation> operations) =>
-        Extends([], operations, RegisterState.Initial);
+        Extends(operations, RegisterState.Initial);
 
-    private static bool Extends(List<Operation> done, IReadOnlyList<Operation> left, RegisterState state)
+    private static bool Extends(IReadOnlyList<Operation> left, RegisterState state)
     {
         if (left.All(o => o.IsOptional)) return true;
-        foreach (var next in left)
+        var latest = left.Min(o => o.Returned);
+        if (state.Expired(latest) is { } expired && Extends(left, expired)) return true;
+        foreach (var next in left.Where(o => o.Invoked < latest))
         {
-            if (left.Any(o => o.Returned <= next.Invoked) || state.After(next) is not { } after) continue;
-            if (Extends([.. done, next], [.. left.Where(o => o != next)], after)) return true;
+            var rest = left.Where(o => !ReferenceEquals(o, next)).ToList();
+            if (next.Outcome == Outcome.Settled && Extends(rest, state)) return true;
+            if (state.After(next, latest) is { } after && Extends(rest, after)) return true;
         }
         return false;
     }
@@ -33,8 +36,11 @@ internal static class RandomHistory
         {
             var at = i * 10;
             var (before, after) = (dice.Between(1, 25), dice.Between(1, 25));
+            if (dice.Chance(0.5)) state = state.Expired(at + 10) ?? state;
             var operation = Next(dice, state, i) with { Invoked = at - before, Returned = at + after };
-            if (state.After(operation) is not { } next) continue;
+            if (operation.Kind == Get) operation = operation with { ExpiresAt = state.Expiry?.Latest ?? Expiry.Never };
+            else if (dice.Chance(0.4)) operation = operation with { TimeToLive = new(dice.Pick(10, 40), new(1, 2)) };
+            if (state.After(operation, at) is not { } next) continue;
             state = next;
             made.Add(Tell(dice, operation));
         }
@@ -63,7 +69,7 @@ internal static class RandomHistory
         var put = new Operation(
             Put, 0, 0, Outcome.Committed, condition, number, state.Revision + 1, state.Value == 0);
         var current = state.Value == 0 ? 0 : state.Revision;
-        return state.After(put) is null
+        return state.After(put, 0) is null
             ? put with { Outcome = Outcome.ConditionFailed, Revision = current, Created = false }
             : put;
     }
@@ -78,6 +84,7 @@ internal static class RandomHistory
             Created = false,
         },
         2 when o.Outcome == Outcome.Found => o with { Value = (int)dice.Between(1, 6) },
+        2 when o.Kind == Clear => o with { Outcome = Outcome.Settled },
         3 => o with { Invoked = o.Invoked + 30, Returned = o.IsOptional ? o.Returned : o.Returned + 40 },
         _ => o,
     };

@@ -63,6 +63,7 @@ internal sealed class Search(
         Report.Line($"{what}, {theme ?? "mixed"}: {this}");
         Demand();
         Assert.Empty(Undecided);
+        Assert.True(_coverage.IsEnough, $"Only {_coverage}.");
     }
 
     /// <summary>New seeds, for KV_SOAK minutes: for a <see cref="SoakFactAttribute"/>.</summary>

@@ -24,9 +24,18 @@ public sealed class ThemeTests
     [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
     [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("pages", 5, 600)]
     [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000)]
-    [InlineData("full-watches", 4, 300)]
+    [InlineData("full-watches", 4, 300), InlineData("leases", 3, 300), InlineData("stranded-clears", 4, 300)]
     public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
         Search.OfHosts().Run(theme, usually, inLongRuns);
+
+    [Fact, Trait("Part", "hosts")]
+    public void A_node_that_returns_with_stranded_writes_destroys_nothing()
+    {
+        var stranded = new List<int>();
+        Search.OfHosts(world => stranded.Add(world.Stranding.StrandedWrites))
+            .Run("stranded", usually: 8, inLongRuns: 500);
+        Demand(stranded.Sum() >= stranded.Count, $"{stranded.Sum()} writes were stranded");
+    }
 
     /// <summary>Although its owner fails, and the key forgets its id (rules R60 and R68 to R70).</summary>
     [Theory, Trait("Part", "owners")]
@@ -68,15 +77,12 @@ public sealed class ThemeTests
 
     /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
     [Theory, Trait("Part", "voters")]
-    [InlineData("changes", 8), InlineData("new-keys-changes", 2)]
+    [InlineData("changes", 16), InlineData("new-keys-changes", 2)]
     public void Whole_hosts_keep_every_promise_while_voters_are_changed(string theme, int seeds)
     {
         var reached = new List<int>();
         Search.OfHosts(world => reached.Add(world.Changer.Reached)).Run(theme, seeds, inLongRuns: 500);
-
-        // Three seeds complete about two changes, but a few seeds can fall far below that average.
-        var fewest = Math.Max(1, reached.Count / TestKit.Effort.Of(usually: 4, inLongRuns: 2));
-        Demand(reached.Sum() >= fewest, $"{reached.Sum()} changes of the voters were completed");
+        Demand(reached.Sum() >= reached.Count / 2, $"{reached.Sum()} changes of the voters were completed");
     }
 
     /// <summary>Most new keys need no prepare (rule R56).</summary>
@@ -106,6 +112,7 @@ public sealed class ThemeTests
 
     [Theory, Trait("Part", "transactions")]
     [InlineData("transactions", 10), InlineData("transactions-and-clears", 5), InlineData("transactions-and-nodes", 3)]
+    [InlineData("transaction-leases", 3)]
     public void Transactions_are_strictly_serializable(string theme, int seeds)
     {
         var runs = new List<(int Commits, bool IsUndecided)>();
@@ -114,7 +121,7 @@ public sealed class ThemeTests
         var commits = runs.Sum(run => run.Commits);
         var undecided = runs.Count(run => run.IsUndecided);
         Demand(
-            commits >= runs.Count && undecided * 10 <= runs.Count,
+            commits >= runs.Count && undecided * 100 <= runs.Count,
             $"{commits} transactions with several writes were acknowledged; {undecided} histories undecided");
     }
 

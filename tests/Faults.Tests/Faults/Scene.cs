@@ -49,7 +49,7 @@ internal sealed class Scene : IAsyncDisposable
     public Task StartAsync() => Cluster.StartAsync();
 
     /// <summary>The load of the next faults, with its own history.</summary>
-    public FaultLoad NewLoad() => Load = new(Cluster.Nodes, Random.Next());
+    public FaultLoad NewLoad() => Load = new(Cluster.Nodes, Random.Next(), hasWrongClock: Clock is not null);
 
     /// <summary>Lets the state last: at a quick pace for the first time, at a random pace up to the second.</summary>
     public Task HoldAsync(double seconds, double atMost)

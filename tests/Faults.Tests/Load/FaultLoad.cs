@@ -28,8 +28,10 @@ internal sealed class FaultLoad : IAsyncDisposable
     private volatile bool _stopping;
 
     /// <param name="pause">Null: <see cref="Pause"/>.</param>
-    public FaultLoad(IEnumerable<Node> nodes, int seed, TimeSpan? pause = null)
+    /// <param name="hasWrongClock">Whether the clock of one node may be set.</param>
+    public FaultLoad(IEnumerable<Node> nodes, int seed, TimeSpan? pause = null, bool hasWrongClock = false)
     {
+        Recorder = new(hasWrongClock);
         _pause = pause ?? Pause;
         var all = nodes.ToList();
         var slots = all.ToDictionary(
@@ -48,7 +50,7 @@ internal sealed class FaultLoad : IAsyncDisposable
     /// <summary>Whether a 507 is justified: while one node is full, a busy machine can make another one late.</summary>
     public Func<bool> AllowsFullDisks { get; init; } = () => false;
 
-    public Recorder Recorder { get; } = new();
+    public Recorder Recorder { get; }
 
     public Timeline Timeline { get; } = new();
 
@@ -90,11 +92,11 @@ internal sealed class FaultLoad : IAsyncDisposable
             var slot = slots[random.Next(slots.Length)];
             var key = slot.NextKey();
             var began = Stopwatch.GetTimestamp();
-            var answer = await AskAsync(client, slot, key, known.GetValueOrDefault(key), random);
+            var answer = await AskAsync(client, key, known.GetValueOrDefault(key), random);
             Timeline.Add(new(began, Stopwatch.GetTimestamp(), side, slot.Owner, answer.Status));
             if (known.Count > 8) known.Clear();
             if (answer.Revision is { } revision) known[key] = revision;
-            if (answer.IsUnknown || answer.Status == 507) slot.NoteUnknown(); // as the recorder treats them
+            if (answer.IsUnknown || answer.Status == 507) slot.NoteUnknown(); // a delete with a 507 is unknown too
             if (answer.Status == 504) _unknown.AddOrUpdate($"{side}: {ReasonOf(answer)}", 1, (_, n) => n + 1);
             Judge(key, answer);
             await breath.WaitForNextTickAsync();
@@ -105,19 +107,16 @@ internal sealed class FaultLoad : IAsyncDisposable
     private static string ReasonOf(Answer answer) =>
         answer.Json().GetProperty("detail").GetString()!.Split(". ")[0];
 
-    private Task<Answer> AskAsync(NodeClient client, KeySlot slot, string key, long revision, Random random)
-    {
-        switch (random.Next(100))
+    private Task<Answer> AskAsync(NodeClient client, string key, long revision, Random random) =>
+        random.Next(100) switch
         {
-            case < 40: return Recorder.GetAsync(client, key);
-            case < 68: return Recorder.PutAsync(client, key);
-            case < 90: return Recorder.PutAsync(client, key, revision);
-            case < 98: return Recorder.DeleteAsync(client, key);
-            default:
-                slot.NoteUnknown(); // when it expires
-                return Recorder.PutAsync(client, key, ttl: 1);
-        }
-    }
+            < 40 => Recorder.GetAsync(client, key),
+            < 56 => Recorder.PutAsync(client, key),
+            < 66 => Recorder.PutAsync(client, key, ttl: 1),
+            < 70 => Recorder.PutAsync(client, key, ttl: 3600),
+            < 92 => Recorder.PutAsync(client, key, revision),
+            _ => Recorder.DeleteAsync(client, key),
+        };
 
     private void Judge(string key, Answer answer)
     {

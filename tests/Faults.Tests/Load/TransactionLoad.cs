@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text;
 using OrleansKv.Client;
 using OrleansKv.TestKit.Histories;
@@ -8,16 +7,19 @@ namespace OrleansKv.Faults.Load;
 
 /// <summary>
 /// .NET clients at every node that transfer between accounts, append to several lists at a time, and read both. They
-/// retry as programs do.
+/// retry as programs do. Each append also writes a lease, most of them with a time to live.
 /// </summary>
 internal sealed class TransactionLoad : IAsyncDisposable
 {
     private static readonly string[] Accounts = [.. Enumerable.Range(0, 5).Select(i => $"accounts/{i}")];
     private static readonly string[] Lists = [.. Enumerable.Range(0, 4).Select(i => $"lists/{i}")];
+    private static readonly string[] Leases = [.. Enumerable.Range(0, 4).Select(i => $"leases/{i}")];
+    private static readonly TimeSpan?[] TimesToLive = [null, TimeSpan.FromSeconds(0.1), TimeSpan.FromHours(1)];
 
+    private readonly HistoryClock _clock = new();
     private readonly List<IDisposable> _owned = [];
     private readonly ConcurrentQueue<Appended> _appends = new();
-    private readonly ConcurrentQueue<(long Invoked, long Returned, string[][] Lists)> _reads = new();
+    private readonly ConcurrentQueue<(Transcribed Request, string[][] Lists)> _reads = new();
     private readonly ConcurrentDictionary<string, int> _served = new();
     private readonly HttpKeyValueClient _judge;
     private readonly Task _running;
@@ -62,13 +64,13 @@ internal sealed class TransactionLoad : IAsyncDisposable
         Assert.InRange(await _judge.GetAsync<int>("transfers"), _transfers, _transfers + _unknownTransfers);
         var final = _reads.Last().Lists;
         var history = _appends.Select(append => Transcribe(append, final)).OfType<Transcribed>().ToList();
-        foreach (var (invoked, returned, lists) in _reads)
+        foreach (var (request, lists) in _reads)
         {
-            history.Add(new(invoked) { Returned = returned });
+            history.Add(request);
             foreach (var (i, list) in lists.Index())
             {
                 Assert.Equal(final[i].Take(list.Length), list);
-                history[^1].Reads[Lists[i]] = Length(list.Length);
+                request.Reads[Lists[i]] = Length(list.Length);
             }
         }
         var (holds, unexplained) = Serializability.Check(history);
@@ -101,6 +103,10 @@ internal sealed class TransactionLoad : IAsyncDisposable
             var before = Array.IndexOf(final[list], append.Id);
             (request.Reads[Lists[list]], request.Writes[Lists[list]]) = (Length(before), Length(before + 1));
         }
+        var lease = Leases[append.Lists[0]];
+        request.Writes[lease] = append.Id;
+        if (append.TimeToLive is { } ttl)
+            request.TimesToLive[lease] = new((long)ttl.TotalMicroseconds, HistoryClock.Bounds);
         return request;
     }
 
@@ -143,11 +149,13 @@ internal sealed class TransactionLoad : IAsyncDisposable
 
     private async Task<bool> AppendAsync(IKeyValueClient client, Random random)
     {
-        var (id, invoked) = ($"{Interlocked.Increment(ref _ids)}", Stopwatch.GetTimestamp());
+        var (id, invoked) = ($"{Interlocked.Increment(ref _ids)}", _clock.Stamp());
         int[] lists = [.. Enumerable.Range(0, Lists.Length).OrderBy(_ => random.Next()).Take(random.Next(2, 4))];
+        var ttl = TimesToLive[random.Next(TimesToLive.Length)];
         var result = await client.TryTransactAsync(new Transaction()
+            .Then(new BatchOperation.Set(Leases[lists[0]], Value.FromText(id), new() { TimeToLive = ttl }))
             .Then(lists.Select(list => new BatchOperation.Append(Lists[list], Value.FromText($"{id},")))));
-        _appends.Enqueue(new(id, lists, result.Outcome, invoked, Stopwatch.GetTimestamp()));
+        _appends.Enqueue(new(id, lists, ttl, result.Outcome, invoked, _clock.Stamp()));
         return result.Succeeded;
     }
 
@@ -155,9 +163,15 @@ internal sealed class TransactionLoad : IAsyncDisposable
     {
         try
         {
-            var invoked = Stopwatch.GetTimestamp();
-            var lists = await client.GetManyAsync(Lists);
-            _reads.Enqueue((invoked, Stopwatch.GetTimestamp(), [.. lists.Select(ItemsOf)]));
+            var request = new Transcribed(_clock.Stamp());
+            var found = await client.GetManyAsync([.. Leases, .. Lists]);
+            request.Returned = _clock.Stamp();
+            foreach (var (key, lease) in Leases.Zip(found))
+            {
+                request.Reads[key] = lease is null ? null : Encoding.UTF8.GetString(lease.Value!.Bytes.Span);
+                request.ExpiresAt[key] = _clock.TimeOf(lease?.ExpiresAt);
+            }
+            _reads.Enqueue((request, [.. found.Skip(Leases.Length).Select(ItemsOf)]));
             Assert.Equal(0, (await client.GetManyAsync<int>(Accounts)).Sum(account => account?.Value ?? 0));
             return true;
         }
@@ -184,5 +198,6 @@ internal sealed class TransactionLoad : IAsyncDisposable
         return client;
     }
 
-    private sealed record Appended(string Id, int[] Lists, WriteResult Outcome, long Invoked, long Returned);
+    private sealed record Appended(
+        string Id, int[] Lists, TimeSpan? TimeToLive, WriteResult Outcome, long Invoked, long Returned);
 }

@@ -65,7 +65,12 @@ internal sealed class WatchedLeases(IKeyValueClient store, Churn churn, Callers 
         {
             _ready.TrySetResult();
             if (change is StoreEvent.Expired expired && _open.TryRemove(expired.Key, out var sent))
-                _delays.Enqueue(((Stopwatch.GetElapsedTime(sent) - Life).TotalSeconds, callers.Phase));
+            {
+                var delay = Stopwatch.GetElapsedTime(sent) - Life;
+                var isDue = delay.TotalMicroseconds >= -2 * HistoryClock.Bounds.Early;
+                callers.Check(isDue, $"{expired.Key} expired {-delay.TotalSeconds:0.0} s early");
+                _delays.Enqueue((delay.TotalSeconds, callers.Phase));
+            }
             if (change is not StoreEvent.Resync) continue;
 
             // The watch has said that it may have missed expiries, which is all that it promises.

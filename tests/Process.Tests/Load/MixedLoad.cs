@@ -2,18 +2,23 @@ using System.Diagnostics;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Clients at every node that read, write, compare and set, and delete the same few keys.</summary>
+/// <summary>
+/// Clients at every node that read, write, compare and set, and delete the same few keys, and let some values expire.
+/// </summary>
 internal sealed class MixedLoad
 {
     private const int ClientsPerNode = 2;
 
     private readonly Slot[] _slots;
+    private readonly int[] _ttlSeconds;
     private readonly Task _running;
     private volatile bool _stopping;
 
     /// <param name="name">The first part of the names of its keys: no other load may have used it.</param>
-    public MixedLoad(IEnumerable<Node> nodes, int seed, string name = "mixed")
+    /// <param name="expires">False for nodes of 0.8 or earlier, whose expiries can delete a later value.</param>
+    public MixedLoad(IEnumerable<Node> nodes, int seed, string name = "mixed", bool expires = true)
     {
+        _ttlSeconds = expires ? [0, 0, 1, 3600] : [0];
         _slots = [.. Enumerable.Range(0, 4).Select(number => new Slot($"{name}/{number}"))];
         _running = Task.WhenAll(nodes
             .SelectMany(node => Enumerable.Repeat(node.Client, ClientsPerNode))
@@ -45,11 +50,12 @@ internal sealed class MixedLoad
         {
             var slot = _slots[random.Next(_slots.Length)];
             var key = slot.NextKey();
+            var ttl = _ttlSeconds[random.Next(_ttlSeconds.Length)];
             var answer = random.Next(10) switch
             {
                 < 4 => await Recorder.GetAsync(client, key),
-                < 7 => await Recorder.PutAsync(client, key),
-                < 9 => await Recorder.PutAsync(client, key, revision),
+                < 7 => await Recorder.PutAsync(client, key, ttl: ttl),
+                < 9 => await Recorder.PutAsync(client, key, revision, ttl),
                 _ => await Recorder.DeleteAsync(client, key),
             };
             revision = answer.Revision ?? revision;

@@ -23,14 +23,14 @@ internal sealed class ErasureWitness(SimulatedWorld world, long grace)
         {
             var earlier = _accepted.GetValueOrDefault((disk, key, stored.Epoch));
             if (after.Accepted < earlier)
-                throw new Violation(key, $"{node} stores {after.Accepted}, although it has held {earlier}");
+                InnerChecks.Fail(key, $"{node} stores {after.Accepted}, although it has held {earlier}");
             _accepted[(disk, key, stored.Epoch)] = after.Accepted;
             _storedAt.TryAdd((key, after.Accepted), world.Now);
         }
         else if (before?.Entry?.Epoch == ClearEpochs.Of(key, epoch))
         {
             var age = world.Now - _storedAt.GetValueOrDefault((key, before.Accepted));
-            if (age < grace) throw new Violation(key, $"{node} erases a tombstone after {age} of {grace} ms");
+            if (age < grace) InnerChecks.Fail(key, $"{node} erases a tombstone after {age} of {grace} ms");
         }
     }
 }

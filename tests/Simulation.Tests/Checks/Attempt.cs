@@ -26,6 +26,12 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
     /// <inheritdoc cref="Operation.Expected"/>
     public int Expected { get; init; }
 
+    /// <inheritdoc cref="Operation.TimeToLive"/>
+    public TimeToLive? TimeToLive { get; init; }
+
+    /// <inheritdoc cref="Operation.ExpiresAt"/>
+    public long ExpiresAt { get; set; } = Expiry.Never;
+
     /// <summary>It surely changed nothing and showed nothing.</summary>
     public bool IsVoid { get; private set; }
 
@@ -68,11 +74,20 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
         else IsVoid = true;
     }
 
+    /// <summary>Records that a clear with an unknown outcome has taken effect by now, or never will.</summary>
+    public void Settle(long now)
+    {
+        _returned = now;
+        Outcome = Outcome.Settled;
+    }
+
     public Operation ToOperation() =>
         new(Kind, Invoked, Returned, Outcome, Change?.Condition ?? default, _value, Revision, _isCreated,
             (int)(Change?.By ?? 0))
         {
             Expected = Expected,
+            TimeToLive = TimeToLive,
+            ExpiresAt = ExpiresAt,
         };
 
     /// <summary>Parts after the first begin with a plus sign.</summary>

@@ -42,14 +42,14 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
     public void Propose(Ballot ballot, Ballot parent, Entry entry)
     {
         if (!_ballots.TryGetValue(ballot, out var known)) _ballots[ballot] = new(parent, entry);
-        else if (!known.Entry.Equals(entry)) throw new Violation(key, $"two entries under ballot {ballot}");
+        else if (!known.Entry.Equals(entry)) InnerChecks.Fail(key, $"two entries under ballot {ballot}");
     }
 
     public void Accept(NodeId node, Ballot ballot, Entry entry, Quorum quorum)
     {
         var proposed = _ballots[ballot];
         if (!proposed.Entry.Equals(entry))
-            throw new Violation(key, $"{node} stored another entry under {ballot}");
+            InnerChecks.Fail(key, $"{node} stored another entry under {ballot}");
         var holders = proposed.Holders[quorum] = proposed.Holders.GetValueOrDefault(quorum).With(node);
         if (quorum.IsMet(holders) && !_chosen.ContainsKey(ballot)) Choose(ballot, proposed);
     }
@@ -62,7 +62,7 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
         if (at > 0) CheckFollows(_chosen.Values[at - 1], entry);
         if (at + 1 < _chosen.Count) CheckFollows(entry, _chosen.Values[at + 1]);
         if (!_revisions.TryAdd(entry.Revision, entry) && !IsSame(_revisions[entry.Revision], entry))
-            throw new Violation(key, $"revision {entry.Revision} was chosen with two entries");
+            InnerChecks.Fail(key, $"revision {entry.Revision} was chosen with two entries");
         CheckChanges(ballot, proposed);
     }
 
@@ -87,14 +87,14 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
         // those of rows that a clear has emptied.
         if (log.HasNewDisk && after.Epoch < before.Epoch) (before, after) = (after, before);
         if (after.Revision <= before.Revision && !IsSame(before, after))
-            throw new Violation(key, $"revision {after.Revision} was chosen after {before.Revision}");
+            InnerChecks.Fail(key, $"revision {after.Revision} was chosen after {before.Revision}");
         if (after.Epoch < before.Epoch)
-            throw new Violation(key, $"epoch {after.Epoch} was chosen after {before.Epoch}");
+            InnerChecks.Fail(key, $"epoch {after.Epoch} was chosen after {before.Epoch}");
         if (after.Since < before.Since)
-            throw new Violation(key, $"since fell from {before.Since} to {after.Since}");
+            InnerChecks.Fail(key, $"since fell from {before.Since} to {after.Since}");
         foreach (var applied in before.Applied)
             if (applied.Revision > after.Since && !Keeps(after, applied))
-                throw new Violation(key, $"{applied.Id} is forgotten, though above since {after.Since}");
+                InnerChecks.Fail(key, $"{applied.Id} is forgotten, though above since {after.Since}");
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal sealed class ChosenKey(ChosenLog log, Key key)
             var isRepeated = _changes.Any(other => (other.Id, other.Revision) == (applied.Id, revision)
                 && other.Fingerprint == applied.Fingerprint);
             if ((isRepeated && !log.IsRepeatable(applied.Id)) || reason < Math.Min(revision, again))
-                throw new Violation(key, $"{applied.Id} was applied at {revision} and at {again}");
+                InnerChecks.Fail(key, $"{applied.Id} was applied at {revision} and at {again}");
         }
         seen.Add(applied.Revision, entry.Since);
     }

@@ -40,15 +40,15 @@ internal sealed class ChosenLog(int voters)
         Quorum? quorum = null)
     {
         var (was, now) = (Promised(before), Promised(after));
-        if (now < was) throw new Violation(key, $"{node} promised {was} and now only {now}");
-        if (after.State.Epoch < before.State.Epoch) throw new Violation(key, $"{node} went back an epoch");
+        if (now < was) InnerChecks.Fail(key, $"{node} promised {was} and now only {now}");
+        if (after.State.Epoch < before.State.Epoch) InnerChecks.Fail(key, $"{node} went back an epoch");
         if (after.Row is not { } row) return;
         if (row.Accepted > row.Promised)
-            throw new Violation(key, $"{node} accepted above its promise: {row}");
+            InnerChecks.Fail(key, $"{node} accepted above its promise: {row}");
         if (row.Entry is not { } entry || before.Row?.Accepted == row.Accepted) return;
         // Only an entry that is chosen already, and cannot be erased, may be stored below a promise (rule R147).
         if (row.Accepted < was && (entry.IsVacant || !Of(key).IsChosen(row.Accepted)))
-            throw new Violation(key, $"{node} promised {was} and accepted {row.Accepted}");
+            InnerChecks.Fail(key, $"{node} promised {was} and accepted {row.Accepted}");
         Of(key).Accept(node, row.Accepted, entry, quorum ?? _first);
     }
 
@@ -65,7 +65,7 @@ internal sealed class ChosenLog(int voters)
     public void Acknowledged(Key key, OperationId id, long revision)
     {
         if (!Of(key).IsChosen(id, revision))
-            throw new Violation(key, $"{id} was acknowledged at {revision}, which no majority has on disk");
+            InnerChecks.Fail(key, $"{id} was acknowledged at {revision}, which no majority has on disk");
     }
 
     /// <summary>This request was applied there, not another one under its id.</summary>
@@ -75,7 +75,7 @@ internal sealed class ChosenLog(int voters)
     public void Shown(Key key, long revision, Value value)
     {
         if (!Of(key).IsChosen(revision, value))
-            throw new Violation(key, $"revision {revision} was shown to a reader and never chosen");
+            InnerChecks.Fail(key, $"revision {revision} was shown to a reader and never chosen");
     }
 
     /// <summary>Where the change took effect: once, or never, or again after its window.</summary>

@@ -17,8 +17,11 @@ internal sealed class History(SimulatedWorld world)
 
     public ValueChanges Values { get; } = new(world);
 
-    public Attempt Begin(Key key, Change change) =>
-        Add(new(world.Stamp(), KindOf(change), key, change) { Expected = Values.ExpectedBy(change.Condition) });
+    public Attempt Begin(Key key, Change change) => Add(new(world.Stamp(), KindOf(change), key, change)
+    {
+        Expected = Values.ExpectedBy(change.Condition),
+        TimeToLive = world.TimeToLiveOf(change),
+    });
 
     private static OperationKind KindOf(Change change) =>
         change.Kind != ChangeKind.Write ? Enum.Parse<OperationKind>($"{change.Kind}")
@@ -43,8 +46,17 @@ internal sealed class History(SimulatedWorld world)
         world.Note(attempt.Key, $"client is told: {result}");
         attempt.End(world.Stamp(), result);
         if (result is not ReadResult.Found found) return;
+        attempt.ExpiresAt = world.TimeOf(found.ExpiresAt?.ToUnixTimeMilliseconds());
         world.Shown(attempt.Key!.Value, found.Revision, found.Value);
         Values.Saw(attempt.Key.Value, found.Value);
+    }
+
+    /// <summary>Records that every clear that was left without an outcome has taken effect, or never will.</summary>
+    public void SettleClears()
+    {
+        foreach (var attempt in _attempts)
+            if (attempt is { Kind: OperationKind.Clear, Outcome: Outcome.Unknown, IsEnded: true, IsVoid: false })
+                attempt.Settle(world.Stamp());
     }
 
     /// <summary>A clear is in the history of every key but those of the store itself (rule R50).</summary>
@@ -72,27 +84,30 @@ internal sealed class History(SimulatedWorld world)
                 yield return Applied([.. same], revision);
     }
 
-    /// <summary>A change took effect again after its window: only the disks know when.</summary>
-    public bool HasRepeated(Key key) => _attempts
-        .Any(a => a.Key == key && a.Change is { } change && world.Revisions(key, change).Count > 1);
-
     /// <summary>
     /// The history of a key by what clients were told and nothing else: a change without an answer may have taken
     /// effect once, at any later time, or never, and its revision is unknown.
     /// </summary>
     public IEnumerable<Operation> Told(Key key)
     {
-        var mine = AttemptsAt(key).ToList();
-        foreach (var attempt in mine)
-            if (attempt.Change is null || attempt.Outcome is Outcome.ConditionFailed or Outcome.Unknown)
-                yield return attempt.ToOperation();
-        foreach (var same in mine.Where(a => a.Change is not null).GroupBy(a => a.Change!.Id))
-            foreach (var told in same.Where(a => a.Outcome == Outcome.Committed).GroupBy(a => a.Revision))
-            {
-                // Told twice it is one change, which any of its attempts may have brought about.
-                var first = told.MinBy(a => a.Returned)!.ToOperation();
-                yield return first with { Invoked = same.Min(a => a.Invoked) };
-            }
+        var others = AttemptsAt(key).Where(a => a.Change is null || a.Outcome == Outcome.ConditionFailed);
+        var changes = _attempts.Where(a => a.Key == key && a.Change is not null).GroupBy(a => a.Change!.Id);
+        return others.Select(a => a.ToOperation()).Concat(changes.SelectMany(same => Effects([.. same])));
+    }
+
+    /// <summary>
+    /// The effects that the attempts under one id had, or may have had. If each retry states its age, there is at most
+    /// one. Otherwise each attempt may have its own (docs/http.md, Retries).
+    /// </summary>
+    private static IEnumerable<Operation> Effects(List<Attempt> same)
+    {
+        var revisions = same.Where(a => a.Outcome == Outcome.Committed).Select(a => a.Revision).Distinct().ToList();
+        var unknown = same.Where(a => a is { Outcome: Outcome.Unknown, IsVoid: false }).Select(a => a.ToOperation());
+        var effects = revisions.Select(revision => Applied(same, revision)).Concat(unknown);
+        if (same.DistinctBy(a => a.Change!.Age).Count() < same.Count) return effects;
+        if (revisions is [var first, var second, ..])
+            throw new Violation(same[0].Key, $"{same[0].Change!.Id} was acknowledged at {first} and at {second}");
+        return effects.Take(1);
     }
 
     private static Operation Applied(List<Attempt> same, long revision)

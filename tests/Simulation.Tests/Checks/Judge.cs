@@ -1,13 +1,11 @@
 namespace OrleansKv.Simulation;
 
 /// <summary>
-/// Checks the history of each key twice: with what the disks know of unanswered changes, and, where few
-/// enough answers are missing, by what clients were told and nothing else.
+/// Checks the history of each key against the model twice: with what the disks know of unanswered changes, which is
+/// always decided, and by the clients' answers alone, which may have too many orders to try.
 /// </summary>
 internal sealed class Judge(History history)
 {
-    /// <summary>Answers that may be missing where the checker goes without the disks.</summary>
-    private const int MostUnknown = 100;
     private const int BudgetAlone = 20_000;
 
     public Coverage Coverage { get; private set; }
@@ -25,6 +23,7 @@ internal sealed class Judge(History history)
 
     private Violation? CheckKnown(Key key)
     {
+        if (InnerChecks.AreOff) return null;
         var known = history.Of(key).OrderBy(o => o.Invoked).ToList();
         var holds = Linearizability.TryHolds(known, Linearizability.MostStates);
         if (holds is null) Undecided++;
@@ -35,13 +34,7 @@ internal sealed class Judge(History history)
     {
         var told = history.Told(key).OrderBy(o => o.Invoked).ToList();
         var unknown = told.Count(o => o.IsOptional);
-        var isBeyond = unknown > MostUnknown || told.Count > Linearizability.MostOperations;
-        if (isBeyond || history.HasRepeated(key))
-        {
-            Coverage = Coverage with { Helped = Coverage.Helped + 1 };
-            return null;
-        }
-        var holds = Linearizability.TryHolds(told, BudgetAlone);
+        var holds = told.Count > Linearizability.MostOperations ? null : Linearizability.TryHolds(told, BudgetAlone);
         if (holds is null) Coverage = Coverage with { GaveUp = Coverage.GaveUp + 1 };
         else Coverage = Coverage with { Alone = Coverage.Alone + 1, Unknown = Coverage.Unknown + unknown };
         return holds is false ? Unexplained(key, told) : null;
@@ -61,17 +54,17 @@ internal sealed class Judge(History history)
 /// <summary>How histories were checked, one key of one seed each.</summary>
 /// <param name="Alone">By what clients were told and nothing else.</param>
 /// <param name="Unknown">Operations among those whose client never learned how they ended.</param>
-/// <param name="GaveUp">Tried that way until the search had cost too much.</param>
-/// <param name="Helped">Too many answers were missing: only with what the disks know of their fate.</param>
-internal readonly record struct Coverage(long Alone, long Unknown, long GaveUp, long Helped)
+/// <param name="GaveUp">Too long or too uncertain for that, and so checked only with what the disks know.</param>
+internal readonly record struct Coverage(long Alone, long Unknown, long GaveUp)
 {
+    /// <summary>Whether the clients' answers decided 99 histories in 100. A few seeds may miss one more.</summary>
+    public bool IsEnough => GaveUp <= 1 + ((Alone + GaveUp) / 100);
+
     public static Coverage operator +(Coverage a, Coverage b) =>
-        new(a.Alone + b.Alone, a.Unknown + b.Unknown, a.GaveUp + b.GaveUp, a.Helped + b.Helped);
+        new(a.Alone + b.Alone, a.Unknown + b.Unknown, a.GaveUp + b.GaveUp);
 
     public override string ToString() =>
-        $"{Alone} histories checked by the clients' answers alone, with {Unknown} missing;"
-        + $" {GaveUp + Helped} with the disks' word for the missing ones"
-        + $" ({GaveUp} after a search that gave up)";
+        $"{Alone} of {Alone + GaveUp} histories decided by the clients' answers alone, with {Unknown} answers missing";
 }
 
 /// <summary>A promise of the design was broken.</summary>

@@ -13,6 +13,7 @@ internal abstract class SimulatedWorld
     private readonly int _voters;
     private long _stamp;
     private ulong _ids;
+    private int _puts;
 
     protected SimulatedWorld(int seed, int voters, int keys, bool hasSystemKey, Trace? trace)
     {
@@ -37,6 +38,12 @@ internal abstract class SimulatedWorld
     /// <summary>Milliseconds since the start.</summary>
     public abstract long Now { get; }
 
+    /// <summary>A node that is cut off from all others, whichever partitions begin and heal meanwhile.</summary>
+    public NodeId? Isolated { get; set; }
+
+    /// <summary>Milliseconds that are added to every clock.</summary>
+    protected virtual long Era => 0;
+
     /// <param name="withSystemKey">One key more, which belongs to the store.</param>
     public static IReadOnlyList<Key> KeysOf(int count, bool withSystemKey)
     {
@@ -55,15 +62,23 @@ internal abstract class SimulatedWorld
     /// <summary>Where the change took effect: once, or never, or again after its window.</summary>
     public abstract IReadOnlyList<long> Revisions(Key key, Change change);
 
-    /// <summary>Orders what happens at one millisecond.</summary>
-    public long Stamp() => ++_stamp;
+    /// <summary>The time of the history: microseconds since the start, and never the same twice.</summary>
+    public long Stamp() => _stamp = Math.Max(_stamp + 1, Now * ClockBounds.Millisecond);
+
+    /// <summary>The time to live of a change, as the model takes it; null if it has none.</summary>
+    public abstract TimeToLive? TimeToLiveOf(Change change);
+
+    /// <summary>Converts the expiry that a read shows to the time of the history.</summary>
+    /// <param name="unixMilliseconds">Null or 0: never.</param>
+    public long TimeOf(long? unixMilliseconds) =>
+        unixMilliseconds is { } time and not 0 ? (time - Start - Era) * ClockBounds.Millisecond : Expiry.Never;
 
     public void Note(Key? key, FormattableString what) => Trace?.Add(Now, _stamp, key, what);
 
     public OperationId NewId() => new(1UL << 63, ++_ids);
 
     /// <summary>A put of a value that no client writes.</summary>
-    public Change NewPut() => Change.Set(NewId(), Attempt.ValueOf(100_000 + (int)Stamp()));
+    public Change NewPut() => Change.Set(NewId(), Attempt.ValueOf(100_000 + ++_puts));
 
     /// <summary>Makes trouble at random times, until the world is calm.</summary>
     /// <param name="every">The mean time between two of them; 0: never.</param>
@@ -95,7 +110,7 @@ internal abstract class SimulatedWorld
 
     public void Cut(NodeId a, NodeId b) => _cut[a.Number, b.Number] = _cut[b.Number, a.Number] = true;
 
-    public bool IsCut(NodeId from, NodeId to) => _cut[from.Number, to.Number];
+    public bool IsCut(NodeId from, NodeId to) => _cut[from.Number, to.Number] || from == Isolated || to == Isolated;
 
     public void Heal() => Array.Clear(_cut);
 
@@ -104,6 +119,7 @@ internal abstract class SimulatedWorld
     {
         Note(null, why);
         IsCalm = true;
+        Isolated = null;
         Heal();
     }
 }

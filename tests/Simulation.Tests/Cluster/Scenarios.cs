@@ -41,7 +41,7 @@ internal sealed class CountedTerms : ITermSource
 {
     private uint _counter = 10;
 
-    public long Epoch => 1;
+    public long Epoch { get; init; } = 1;
 
     public Quorum Quorum { get; } = Quorum.Of(NodeSet.First(3), 1);
 

@@ -119,6 +119,8 @@ internal sealed class SeedRun : ISimulation
     /// <summary>A put and a get of every key at every node that is up must succeed now.</summary>
     private void Serve()
     {
+        // A put would hide a value that was lost.
+        foreach (var key in _world.Keys) Demand(Serving.First(), key, () => new GetRequest(_world, key, _ => { }));
         foreach (var node in Serving)
             foreach (var key in _world.Keys)
             {

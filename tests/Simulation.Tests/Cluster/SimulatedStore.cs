@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Simulation;
 
@@ -47,18 +48,15 @@ internal sealed class SimulatedStore(World world, Life life)
     /// </summary>
     private void Show(Key key, Entry? entry, long deadline, Action<ReadResult> done)
     {
-        if (entry?.Value is not { } value) done(new ReadResult.Absent());
-        else if (!entry.IsOverdue(life.WallClock)) done(new ReadResult.Found(value, entry.Revision, null));
+        if (entry is null || !entry.IsOverdue(life.WallClock)) done(KeyOperations.ResultOf(entry));
         else Expire(key, entry, deadline, done);
     }
 
     private void Expire(Key key, Entry entry, long deadline, Action<ReadResult> done)
     {
         var change = OrleansKv.Change.Delete(world.NewId(), entry.Revision);
-        var attempt = world.History.Begin(key, change);
         Change(key, change, deadline, result =>
         {
-            world.History.End(attempt, result);
             if (result is WriteResult.Committed) done(new ReadResult.Absent());
             else if (result is WriteResult.ConditionFailed && world.Now < deadline) Get(key, deadline, done);
             else done(new ReadResult.Unavailable("Too late."));

@@ -109,6 +109,10 @@ internal sealed class World : SimulatedWorld
     public override void Acknowledged(Key key, OrleansKv.Change change, long revision) =>
         Chosen.Acknowledged(key, change.Id, revision);
 
+    /// <summary>Here a single clock decides about expiry, so it only matters whether a value has one.</summary>
+    public override TimeToLive? TimeToLiveOf(OrleansKv.Change change) =>
+        change.ExpiresAt == 0 ? null : new(0, ClockBounds.None);
+
     public override void Shown(Key key, long revision, Value value) => Chosen.Shown(key, revision, value);
 
     public override IReadOnlyList<long> Revisions(Key key, OrleansKv.Change change) =>

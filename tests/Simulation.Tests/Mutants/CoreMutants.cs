@@ -5,7 +5,7 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong readings of the protocol itself: acceptor, quorums, adoption, terms, reads.</summary>
 internal static class CoreMutants
 {
-    private const string NewerEpoch = "{ Epoch = Math.Max(state.Epoch, request.Epoch) }";
+    public const string NewerEpoch = "{ Epoch = Math.Max(state.Epoch, request.Epoch) }";
 
     public static IEnumerable<Mutant> All =>
     [
@@ -102,11 +102,6 @@ internal static class CoreMutants
                     return;
                 }
             """)),
-        new("an accept of an older epoch is stored", 5000,
-            new Edit(
-                typeof(Acceptor), "Decide", "if (request.Epoch < state.Epoch)",
-                "if (request.Epoch < state.Epoch && request is not Request.Accept)"),
-            new Edit(typeof(Acceptor), "Decide", "{ Epoch = request.Epoch }", NewerEpoch)),
         new("an entry of an older epoch is current", 400,
             new Edit(typeof(Acceptor), "Current", "entry } held && entry.Epoch == state.Epoch", "entry } held"),
             new Edit(
@@ -149,11 +144,6 @@ internal static class CoreMutants
         {
             Check = typeof(LostAnswer).FullName!,
         },
-        new("a read treats a known entry as absent beside a newer one", 2000,
-            new Edit(
-                typeof(ReadTally), "Count", "answer.Entry ?? EntryOf(answer.Accepted)",
-                "answer.Entry ?? (Known == answer.Accepted ? EntryOf(answer.Accepted) : null)"),
-            new Edit(typeof(ReadTally), "Count", "if (entry is null && !answer.Accepted.IsNone) return;", "")),
         new("the next seq of an unresolved term", 1000,
             new Edit(
                 typeof(Proposer), "_replaced", "private Entry? _replaced;",

@@ -16,6 +16,9 @@ public sealed record Mutant(string Name, int Seeds, params Edit[] Edits)
     /// <summary>Seeds of one theme only: what is wrong is too rare elsewhere.</summary>
     public string? Theme { get; init; }
 
+    /// <summary>Whether it must be caught without the <see cref="InnerChecks"/>.</summary>
+    public bool IsJudgedByClients { get; init; }
+
     public bool IsScenario => Seeds == 1;
 
     public override string ToString() => Name;

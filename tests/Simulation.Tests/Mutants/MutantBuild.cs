@@ -65,6 +65,8 @@ public sealed class MutantBuild
     private string? Run(int number, Mutant mutant, int seed)
     {
         _switch.SetValue(null, number);
+        _assembly.GetType(typeof(InnerChecks).FullName!)!.GetProperty(nameof(InnerChecks.AreOff))!
+            .SetValue(null, mutant.IsJudgedByClients);
         var check = _assembly.GetType(mutant.Check)!;
         return mutant.Theme is { } theme
             ? check.GetMethod(nameof(SeedRun.CheckTheme))!.CreateDelegate<Func<int, string, string?>>()(seed, theme)

@@ -6,6 +6,6 @@ internal static class Readings
     public static IReadOnlyList<Mutant> Mutants { get; } =
     [
         .. CoreMutants.All, .. BatchMutants.All, .. ShellMutants.All, .. SystemKeyMutants.OfProtocol,
-        .. ShareMutants.All, .. FenceMutants.OfProtocol, .. OperationMutants.All,
+        .. ShareMutants.All, .. FenceMutants.OfProtocol, .. OperationMutants.All, .. RuleMutants.All,
     ];
 }

@@ -30,6 +30,7 @@ internal static class ReplicationMutants
         .. FleetMutants.All,
         .. WatchMutants.All,
         .. AgingMutants.All,
+        .. ModelMutants.All,
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",

@@ -65,8 +65,6 @@ internal static class ShareMutants
             typeof(SharePromises), "Of", "(hasValue && !Whole.Contains(owner))", "hasValue")),
         new("the own replica does not promise a whole share", 20_000, new Edit(
             typeof(ShareNode), "SettleShare", "if (Handle(request) is not Reply.CurrentEpoch) return;", "")),
-        new("a whole share counts before its peer was examined", 20_000, new Edit(
-            typeof(ShareNode), "SettleShare", "!isCopied ||", "")),
         new("an entry that the own replica refuses counts as examined", 20_000, new Edit(
             typeof(ShareNode), "CatchUp", "Repair(key); return;", "")),
         new("a row is read before its key is claimed", 20_000, new Edit(
@@ -81,8 +79,6 @@ internal static class ShareMutants
             typeof(ShareClaim), "Answered", "_isSettled && _isGivenUp", "_isSettled")),
         new("the term of a claim is resumed without a claim", 20_000, new Edit(
             typeof(Proposer), "Park", "&& Claim is null", "")),
-        new("the revision of a row of an older clear epoch is ignored", 100_000, new Edit(
-            typeof(ShareClaim), "PromiseOf", "Math.Max(own.Revision,", "Math.Max(state.Floor.Revision,")),
     ];
 
     private static IEnumerable<Mutant> OfNewKeys =>
@@ -93,7 +89,5 @@ internal static class ShareMutants
             typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _claims > 0 ?")),
         new("a share term is used for keys of other shares", 2000, new Edit(
             typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != request.Ballot.Node", "")),
-        new("the revision floors of a share term's majority are not asked", 20_000, new Edit(
-            typeof(ShareTerm), "Revision", "=> revision", "=> 0")),
     ];
 }

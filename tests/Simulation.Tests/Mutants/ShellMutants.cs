@@ -45,18 +45,11 @@ internal static class ShellMutants
         new("a retry with If-None-Match: * is considered safe outside its window", 1000, new Edit(
             typeof(ChosenLog), "IsRepeatable", "condition is not ConditionKind.Revision",
             "condition is not (ConditionKind.Revision or ConditionKind.Absent)")),
-        new("there is no boot number", 4000, new Edit(
-            typeof(Disk), "Start", "Boot++", "Boot = 1"))
-        {
-            Theme = "restarts",
-        },
         new("two proposers of one process draw one counter", 200, new Edit(
             typeof(Life), "NewProposer", "new ProposerHost(_world, this, this, key)",
             "new ProposerHost(_world, this, new Life(_world, Node), key)")),
         new("a tombstone is erased once a majority holds it", 2000, new Edit(
             typeof(Upkeep), "EraseTombstone", "== world.Plan.Voters) EraseAll", "== world.Quorum) EraseAll")),
-        new("a repeated clear increments the epoch again", 5000, new Edit(
-            typeof(ClearRun), "Install", "() => Install(epoch));", "() => Install(epoch + 1));")),
         new("a change that was sent is also carried out by another node", 1000, new Edit(
             typeof(SimulatedStore), "Forward", "var (isThere, isBack) = (false, false);",
             """

@@ -380,8 +380,9 @@ internal static class RetryScenarios
     private static void TransactionsDoNotStarveAPut(TransactionScript s)
     {
         s.Put(s.X, 0);
+        var sent = 0;
         var ends = s.World.Nodes.Select(node => Load(node, 4, host =>
-            Of($"{s.World.NewId()}", new([new(s.X, Condition.Exists)], [new(Key.From($"{s.World.Stamp() % 50}"),
+            Of($"{s.World.NewId()}", new([new(s.X, Condition.Exists)], [new(Key.From($"{++sent % 50}"),
                 Change.Increment(default, 1))], [])).SendAsync(host, 0))).ToList();
         for (var i = 0; i < 12; i++)
         {

@@ -70,8 +70,15 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     public void Judge()
     {
         var chosen = world.Witness.Changes(key).ToArray();
+        foreach (var (i, change) in chosen.Index())
+            if (KindOf(change) == RevisionKind.Expire)
+                Demand(i > 0 && IsDue(chosen[i - 1]), $"revision {change.Revision} expires a value that is not due");
         _checks.ForEach(check => check(chosen));
     }
+
+    /// <summary>Whether a client sent the change with a time to live that may have ended by now.</summary>
+    private bool IsDue(AppliedChange change) => _sent.TryGetValue(change.Id, out var sent)
+        && world.TimeToLiveOf(sent.Change)?.Between(sent.SentAt, long.MaxValue).DueAt < world.Stamp();
 
     /// <param name="newest">This revision was acknowledged before the read began.</param>
     /// <param name="oldest">A purge of those below this one was acknowledged before it.</param>

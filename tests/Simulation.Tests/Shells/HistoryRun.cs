@@ -135,7 +135,7 @@ internal sealed class HistoryRun
     {
         var (put, delete) = (_world.NewPut(), Change.Delete(_world.NewId()));
         var take = judge == _keys[2] ? delete : delete with { Kind = ChangeKind.GetAndDelete };
-        var change = Dice.Pick(put, put, put, put, put, put with { Ttl = 20 }, delete, take);
+        var change = Dice.Pick(put, put, put, put, put with { Ttl = 600_000 }, put with { Ttl = 20 }, delete, take);
         judge.Sent(change);
         if (await host.Store.ChangeAsync(judge.Key, change, default) is not WriteResult.Committed done) return false;
         judge.Acknowledged(done.Revision);

@@ -20,6 +20,36 @@ internal sealed class ShellBackups(ShellWorld world)
 
     public void Start() => world.Repeat(world.Plan.BackupEvery, () => Ask(new(world.Stamp()), null));
 
+    /// <summary>
+    /// Demands a backup of the healed cluster. No write is stranded any more, so the model can judge each key that the
+    /// backup lacks as a read that found nothing.
+    /// </summary>
+    public void TakeLast()
+    {
+        if (world.Plan.BackupEvery == 0) return;
+        var reads = world.ClientKeys.Concat(world.Stranding.Keys).ToDictionary(key => key, world.History.BeginGet);
+        var readOfAll = world.Transactions.Begin();
+        var saved = TakeOne().Entries;
+        foreach (var (key, read) in reads)
+            world.History.End(
+                read, saved.ContainsKey(key) ? new ReadResult.Unavailable("It is saved.") : new ReadResult.Absent());
+        foreach (var key in world.ClientKeys)
+            readOfAll.Reads[key.Text] = TransactionHistory.TextOf(saved.GetValueOrDefault(key)?.Value);
+        world.Transactions.End(readOfAll);
+    }
+
+    /// <summary>Takes several attempts, since abandoned backups hold their snapshots for a while.</summary>
+    private Backup TakeOne()
+    {
+        for (var attempt = 0; attempt < 100; attempt++)
+        {
+            var backup = new Backup(world.Stamp());
+            Ask(backup, null);
+            if (world.Loop.Run(1000, () => backup.IsComplete)) return backup;
+        }
+        throw new Violation(null, "a healed cluster completes no backup");
+    }
+
     private void Ask(Backup backup, SnapshotCursor? cursor)
     {
         var limit = world.Dice.Pick(1, 2, 100);
@@ -36,7 +66,11 @@ internal sealed class ShellBackups(ShellWorld world)
         if (page is SnapshotPage.Unavailable && cursor is not null) Ask(backup, cursor);
         if (page is not SnapshotPage.Read(var records, var end)) return;
         var entries = records.Decode();
-        if (cursor is null) backup.Removals = world.Keys.ToDictionary(key => key, RemovalOf);
+        if (cursor is null)
+        {
+            backup.FirstPageAt = world.Stamp();
+            backup.Removals = world.Keys.ToDictionary(key => key, RemovalOf);
+        }
         foreach (var entry in entries)
             if (entry.Key.IsSystem || !backup.Entries.TryAdd(entry.Key, entry))
                 world.Fail(new(entry.Key, "a backup has a key twice, or a key of the store itself"));
@@ -54,13 +88,14 @@ internal sealed class ShellBackups(ShellWorld world)
     private void End(Backup backup)
     {
         (Complete, Disputed) = (Complete + 1, Disputed + (backup.IsDisputed ? 1 : 0));
+        backup.IsComplete = true;
         if (world.Plan.TransactionClients > 0) CheckTransactions(backup);
         else CheckKeys(backup);
     }
 
     /// <summary>
     /// A request counts if the backup has one of its values, or if it was answered before the instant. No value that
-    /// such a request has replaced may be in the backup.
+    /// such a request has replaced may be in the backup, and a key that it wrote may be missing only after a removal.
     /// </summary>
     private void CheckTransactions(Backup backup)
     {
@@ -68,8 +103,12 @@ internal sealed class ShellBackups(ShellWorld world)
         var inside = world.Transactions.All.Where(request => request.Writes.Any(Has)).ToList();
         var instant = inside.Select(request => request.Invoked).Append(backup.Began).Max();
         foreach (var request in inside.Concat(world.Transactions.All.Where(request => request.Returned < instant)))
-            if (request.Reads.Any(read => request.Writes.ContainsKey(read.Key) && Has(read)))
+            if (request.Reads.Any(read => request.Writes.ContainsKey(read.Key) && Has(read))
+                || request.Writes.Keys.Any(key => !saved.ContainsKey(key) && !MayBeRemoved(key, request)))
                 world.Fail(new(null, $"backup {backup.Began} has {string.Join(", ", saved)}: not all of {request}"));
+
+        bool MayBeRemoved(string key, Transcribed writer) => world.Transactions.Removals.Exists(removal =>
+            removal.Key.Text == key && removal.From < backup.FirstPageAt && removal.Request.Returned > writer.Invoked);
 
         bool Has(KeyValuePair<string, string?> pair) =>
             pair.Value is not null && saved.GetValueOrDefault(pair.Key) == pair.Value;
@@ -99,10 +138,12 @@ internal sealed class ShellBackups(ShellWorld world)
         {
             var (deleted, cleared) = backup.Removals[key];
             var isLive = deleted < latest && Values(key, latest) is [var first, ..] && first.Epoch >= cleared;
-            return isLive ? $"lacks revision {latest}" : null;
+            return isLive || !MayBeAbsent(backup, key, own) ? $"lacks revision {latest}" : null;
         }
         if (Values(key, saved.Revision).FindLast(value => saved.Value.Equals(value.Value)) is not { } entry)
             return $"has a value at revision {saved.Revision} that no replica accepted";
+        if (!Values(key, saved.Revision).Exists(value => value.ExpiresAt == saved.ExpiresAt))
+            return $"has revision {saved.Revision} with another expiry";
         if (saved.Revision < latest) return $"has revision {saved.Revision} instead of {latest}";
         if (answered.Exists(a => a is { Key: null, Outcome: Outcome.Committed } && a.Revision > entry.Epoch))
             return $"has revision {saved.Revision}, which was cleared";
@@ -110,6 +151,20 @@ internal sealed class ShellBackups(ShellWorld world)
         return own.Exists(read => read.Outcome == Outcome.Absent && read.Invoked > known)
             ? $"has revision {saved.Revision}, which a reader had seen deleted"
             : null;
+    }
+
+    /// <summary>Whether a client has asked for anything that could remove the last acknowledged put.</summary>
+    private bool MayBeAbsent(Backup backup, Key key, List<Attempt> answered)
+    {
+        if (answered.FindLast(a => a is { Kind: OperationKind.Put, Outcome: Outcome.Committed }) is not { } put)
+            return true;
+        var firstSent = world.History.Attempts.First(a => a.Change?.Id == put.Change!.Id).Invoked;
+        return world.History.Attempts.Any(a =>
+            (a.Key ?? key) == key && a.Returned > firstSent && RemovesFrom(a) < backup.FirstPageAt);
+
+        static long? RemovesFrom(Attempt a) => a.Kind is OperationKind.Delete or OperationKind.Clear
+            ? a.Invoked
+            : a.TimeToLive?.Between(a.Invoked, a.Returned).DueAt;
     }
 
     private List<Entry> Values(Key key, long revision) =>
@@ -126,6 +181,10 @@ internal sealed class ShellBackups(ShellWorld world)
 
         /// <summary>As of the first page.</summary>
         public Dictionary<Key, (long Revision, long Epoch)> Removals { get; set; } = [];
+
+        public long FirstPageAt { get; set; }
+
+        public bool IsComplete { get; set; }
 
         public long Floor { get; set; }
 

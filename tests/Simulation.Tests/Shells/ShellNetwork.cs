@@ -57,6 +57,9 @@ internal sealed class ShellNetwork(ShellWorld world)
         return connection;
     }
 
+    /// <summary>Breaks all streams of a process, so that nothing arrives that is still on its way.</summary>
+    public void BreakAll(Process process) => _open.FindAll(c => c.Has(process)).ForEach(c => c.Break());
+
     /// <summary>Its machine says so to the others, or went down with it.</summary>
     public void Ended(Process process)
     {

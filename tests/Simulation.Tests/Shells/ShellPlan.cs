@@ -64,14 +64,28 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Longest error of the wrong clocks, which are fewer than half; they jump now and then.</summary>
     public long ClockError { get; init; }
 
-    /// <summary>Every clock jumps by itself. Keys would expire at any time, so such a plan has none that do.</summary>
+    /// <summary>Every clock jumps by itself.</summary>
     public bool AllClocksAreWrong { get; init; }
 
     /// <summary>About how often a majority of the clocks, or all, are set to one new time; 0: never.</summary>
     public long StepEvery { get; init; }
 
+    /// <summary>Whether a value with a time to live may expire at any time.</summary>
+    public bool MostClocksAreWrong => StepEvery > 0 || AllClocksAreWrong;
+
+    /// <summary>
+    /// Milliseconds within which a ping is answered or its stream is given up; null if nothing bounds that.
+    /// </summary>
+    public long? LongestPing { get; init; }
+
+    /// <summary>How often a node goes away with writes that only it has stored.</summary>
+    public int Strandings { get; init; }
+
+    /// <summary>Whether those writes are clears. The other nodes must then be free of faults.</summary>
+    public bool StrandsClears { get; init; }
+
     /// <summary>Is added to every clock. Other runs begin in 1970, from where no clock can step far back.</summary>
-    public long Era => StepEvery > 0 || AllClocksAreWrong ? 1_800_000_000_000 : 0;
+    public long Era => MostClocksAreWrong ? 1_800_000_000_000 : 0;
 
     /// <summary>Trouble does not wait until the cluster has formed.</summary>
     public bool TroubleAtOnce { get; init; }
@@ -152,18 +166,41 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Whether latencies, backlogs and prepares are judged while a fault lasts.</summary>
     public bool DemandsProgress { get; init; }
 
+    /// <summary>A time to live with the precision that the manual promises under this plan; null for 0.</summary>
+    public TimeToLive? TimeToLiveOf(long milliseconds)
+    {
+        if (milliseconds == 0) return null;
+        if (MostClocksAreWrong) return new(0, ClockBounds.None);
+
+        // One more millisecond, because the history has finer times than the clocks.
+        const long Early = (ClockSkew + 1) * ClockBounds.Millisecond;
+        var late = ClockError == 0 ? Early + (LongestPing * ClockBounds.Millisecond) : null;
+        return new(milliseconds * ClockBounds.Millisecond, new(Early, late ?? ClockBounds.Unbounded));
+    }
+
     public static ShellPlan FromSeed(int seed)
     {
         var dice = new Dice(seed * 37 + 11);
         var theme = dice.Pick<Func<ShellPlan, ShellPlan>>(
             p => p, p => p, p => p, ShellThemes.Restarts, ShellThemes.Fresh, ShellThemes.Sleepy, ShellThemes.Founding,
             ShellThemes.Clears);
-        return theme(Swarm(seed, dice));
+        return theme(Swarm(seed, dice)).WithLongestPing();
     }
 
     /// <param name="theme">One of <see cref="ShellThemes.All"/>; null: as the seed has it.</param>
-    public static ShellPlan FromSeed(int seed, string? theme) =>
-        theme is null ? FromSeed(seed) : ShellThemes.All[theme](Swarm(seed, new Dice(seed * 37 + 11)));
+    public static ShellPlan FromSeed(int seed, string? theme) => theme is null
+        ? FromSeed(seed)
+        : ShellThemes.All[theme](Swarm(seed, new Dice(seed * 37 + 11))).WithLongestPing();
+
+    private ShellPlan WithLongestPing()
+    {
+        if (PauseEvery > 0) return this;
+        var roundTrip = 2 * (Delay + (Late > 0 ? LateBy : 0));
+
+        // A partition holds a ping until its node notices the silence, which it checks only when the next ping is due.
+        var held = PartitionEvery > 0 ? Timing.Suspicion + Timing.IdlePing : 0;
+        return this with { LongestPing = Timing.Suspicion + roundTrip + held };
+    }
 
     private static ShellPlan Swarm(int seed, Dice dice) => new(seed)
     {
@@ -205,6 +242,7 @@ internal sealed record ShellPlan(int Seed)
         GiveUp = dice.Pick(0, 0, 0.2, 0.5),
         GoesBackward = dice.Chance(0.3),
         HasSystemKey = seed % 7 == 6,
+        Strandings = seed % 11 is 6 or 9 ? 1 : 0,
         ColdRows = seed % 4 == 3 ? 0.2 : 0,
     };
 }

@@ -29,6 +29,8 @@ internal sealed class ShellRun : ISimulation
 
     public Judge Judge => _judge;
 
+    private IEnumerable<Key> AllKeys => _world.Keys.Concat(_world.Stranding.Keys);
+
     /// <returns>Null when every promise was kept, else what a reader needs to see why not.</returns>
     public static string? Check(int seed) => Check(ShellPlan.FromSeed(seed));
 
@@ -51,8 +53,9 @@ internal sealed class ShellRun : ISimulation
             if (_world.Plan.Watchers > 0 || _world.Dice.Chance(0.5)) Calm();
             HealMajority();
             HealAll();
+            _world.Backups.TakeLast();
             _world.Witness.JudgeTheRest();
-            return _judge.Check(_world.Keys);
+            return _judge.Check(AllKeys);
         }
         catch (Violation violation)
         {
@@ -87,13 +90,18 @@ internal sealed class ShellRun : ISimulation
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
-        _world.Loop.Run(Horizon, () => clients.TrueForAll(c => c.IsDone) && _world.Transactions.IsDone);
+        _world.Stranding.Start();
+        _world.Loop.Run(
+            Horizon, () => clients.TrueForAll(c => c.IsDone) && _world.Transactions.IsDone && _world.Stranding.IsDone);
     }
 
     private Violation? JudgeTransactions()
     {
         Calm();
-        return _world.Transactions.Verdict();
+        _world.Transactions.Finish();
+        ReadAll(_world.Stranding.Keys);
+        _world.Backups.TakeLast();
+        return _world.Transactions.Verdict() ?? _judge.Check(_world.Stranding.Keys);
     }
 
     private void Calm()
@@ -164,8 +172,8 @@ internal sealed class ShellRun : ISimulation
     /// <summary>What has expired is deleted, even if a clock is slow and no client asks.</summary>
     private void DemandExpiry()
     {
-        if (_world.Loop.Run(HealTime, () => !_world.Keys.Any(IsOverdue))) return;
-        throw new Violation(_world.Keys.First(IsOverdue), "an expired key is not deleted");
+        if (_world.Plan.MostClocksAreWrong || _world.Loop.Run(HealTime, () => !AllKeys.Any(IsOverdue))) return;
+        throw new Violation(AllKeys.First(IsOverdue), "an expired key is not deleted");
     }
 
     private bool IsOverdue(Key key) => _world.Nodes.Any(n =>
@@ -183,10 +191,10 @@ internal sealed class ShellRun : ISimulation
     /// <summary>Without a word from a client all voters with room come to hold the same.</summary>
     private void Settle(string when)
     {
-        if (_world.Loop.Run(HealTime, () => _world.Keys.All(Agree))) return;
-        var key = _world.Keys.First(k => !Agree(k));
+        if (_world.Loop.Run(HealTime, () => AllKeys.All(Agree))) return;
+        var key = AllKeys.First(k => !Agree(k));
         var shown = _world.Nodes.Where(n => n.IsVoter).Select(n => $"{n.Id} {n.Disk.Shows(key)}");
-        throw new Violation(key, $"the replicas do not agree {when}: {string.Join("; ", shown)}");
+        InnerChecks.Fail(key, $"the replicas do not agree {when}: {string.Join("; ", shown)}");
     }
 
     private bool Agree(Key key) => _world.Nodes.Where(n => n.IsVoter && n.Disk.Content.Room == DiskRoom.Ample)
@@ -198,12 +206,20 @@ internal sealed class ShellRun : ISimulation
         var up = _world.Nodes.Where(n => n.Process is not null && n.IsVoter).ToList();
         if (!_world.Loop.Run(HealTime, () => up.TrueForAll(n => n.Host is { IsReady: true })))
             throw new Violation(null, "a healed cluster is not ready");
+        ReadAll(AllKeys); // before the puts, which would hide a value that was lost
         foreach (var node in up)
             foreach (var key in _world.Keys)
             {
                 Demand(key, done => _ask.Change(node, key, _world.NewPut(), r => done(r is WriteResult.Committed)));
                 Demand(key, done => _ask.Get(node, key, r => done(r is not ReadResult.Unavailable)));
             }
+    }
+
+    private void ReadAll(IEnumerable<Key> keys)
+    {
+        var up = _world.Nodes.Where(n => n.Process is not null && n.IsVoter).ToArray();
+        foreach (var key in keys)
+            Demand(key, done => _ask.Get(_world.Dice.Pick(up), key, r => done(r is not ReadResult.Unavailable)));
     }
 
     /// <summary>

@@ -27,6 +27,10 @@ internal static class ShellThemes
             ["backward"] = Backward,
             ["replaced"] = Replaced,
             ["clocks"] = Clocks,
+            ["stranded"] = Stranded,
+            ["stranded-clears"] = plan => Stranded(plan) with { StrandsClears = true, Strandings = 1 },
+            ["leases"] = Leases,
+            ["transaction-leases"] = plan => Transactions(Leases(plan)),
             ["repeats"] = Repeats,
             ["repeats-and-erasing"] = RepeatsAndErasing,
             ["repeats-and-steps"] = RepeatsAndSteps,
@@ -56,6 +60,38 @@ internal static class ShellThemes
             ["upgrade"] = plan => Upgrade(plan) with { TroubleAtOnce = true },
             ["upgrade-and-nodes"] = plan => Upgrade(plan.Seed % 3 == 0 ? Replaced(plan) : Changes(plan)),
         }.ToFrozenDictionary();
+
+    /// <summary>Nodes go away with stranded writes, and nothing else goes wrong.</summary>
+    private static ShellPlan Stranded(ShellPlan plan) => Healthy(plan) with { Strandings = 2, Clients = 0, Routed = 0 };
+
+    /// <summary>All kinds of change with times to live, and pauses in which these end.</summary>
+    private static ShellPlan Leases(ShellPlan plan) => Healthy(plan) with
+    {
+        Keys = 4,
+        Clients = 5,
+        OperationsPerClient = 24,
+        ThinkTime = 150,
+        Read = 0.5,
+        Delete = 0.05,
+        Expiring = 0.6,
+        Building = 0.5,
+        Impostor = 0,
+    };
+
+    /// <summary>Right clocks and no faults, so that the bounds on times to live are tight.</summary>
+    private static ShellPlan Healthy(ShellPlan plan) => plan with
+    {
+        CrashEvery = 0,
+        PauseEvery = 0,
+        PartitionEvery = 0,
+        ClockError = 0,
+        Late = 0,
+        Loss = 0,
+        SlowSync = 0,
+        SyncFails = 0,
+        Clear = 0,
+        Timing = plan.Timing with { Round = 120, Suspicion = 150 },
+    };
 
     /// <summary>Disks of each older level, which is raised under load and in trouble.</summary>
     private static ShellPlan Upgrade(ShellPlan plan) =>
@@ -121,7 +157,6 @@ internal static class ShellThemes
         Clear = 0.1,
         Delete = 0.1,
         Conditional = 0,
-        Expiring = 0,
         SlowSync = 0.1,
         SlowSyncTime = 300,
         Late = 0.1,
@@ -295,8 +330,8 @@ internal static class ShellThemes
 
     /// <summary>Retries while most clocks are set together, or while each one jumps by itself.</summary>
     private static ShellPlan RepeatsAndSteps(ShellPlan plan) => plan.Seed % 2 == 1
-        ? Repeats(plan) with { StepEvery = 2000, ClockError = 0, Expiring = 0 }
-        : Repeats(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000, Expiring = 0 };
+        ? Repeats(plan) with { StepEvery = 2000, ClockError = 0 }
+        : Repeats(plan) with { AllClocksAreWrong = true, ClockError = 7_200_000 };
 
     /// <summary>
     /// Retries on both sides of the grace period, of keys that rest long enough to be erased. Only with a tiny
@@ -348,7 +383,6 @@ internal static class ShellThemes
         GrainFails = 0.03,
         Retry = 0,
         Conditional = 0.1,
-        Expiring = 0,
         List = 0,
         CrashEvery = plan.Seed % 3 == 0 ? 300 : 0,
         PauseEvery = plan.Seed % 3 == 1 ? 300 : 0,

@@ -57,8 +57,7 @@ internal sealed class ShellVerifier(ShellWorld world)
         if (_isWriting) return;
         _isWriting = true;
         foreach (var node in world.Nodes) _older[node] = node.Disk.Content.Read(Target);
-        var value = Attempt.ValueOf(500_000 + (int)world.Stamp());
-        _ask.Change(world.Dice.Pick([.. world.Nodes]), Target, Change.Set(world.NewId(), value), result =>
+        _ask.Change(world.Dice.Pick([.. world.Nodes]), Target, world.NewPut(), result =>
         {
             (_isWriting, _lastWrite) = (false, world.Loop.Now);
             if (result is WriteResult.Committed) _written++;

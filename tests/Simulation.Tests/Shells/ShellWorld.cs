@@ -26,6 +26,7 @@ internal sealed class ShellWorld : SimulatedWorld
         Transactions = new(this);
         Backups = new(this);
         Changer = new(this);
+        Stranding = new(this);
         _nodes.AddRange(NodeSet.First(plan.Voters).ToArray().Select(id => new ShellNode(this, id)));
     }
 
@@ -41,6 +42,7 @@ internal sealed class ShellWorld : SimulatedWorld
     public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
     public ShellVoterChanger Changer { get; }
+    public Stranded.StrandingLoad Stranding { get; }
     public IReadOnlyList<ShellNode> Nodes => _nodes;
     public override int NodeCount => _nodes.Count;
 
@@ -63,7 +65,7 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: every disk knows the digest of all its rows, whatever the seed.</summary>
     public bool KnowsCensuses { get; set; }
 
-    /// <summary>For scenarios: the requests between nodes that fail.</summary>
+    /// <summary>The requests between nodes that fail.</summary>
     public Func<PeerRequest, bool>? Loses { get; set; }
 
     /// <summary>For scenarios: the milliseconds for which the reply to a request between nodes is held back.</summary>
@@ -78,6 +80,8 @@ internal sealed class ShellWorld : SimulatedWorld
     public IReadOnlyList<ShellNode> Copies => _copies;
 
     public override long Now => Loop.Now;
+
+    protected override long Era => Plan.Era;
 
     /// <summary>No clock that is right shows more, in Unix milliseconds.</summary>
     public long LatestClock => Start + Plan.Era + Loop.Now + ShellPlan.ClockSkew;
@@ -143,6 +147,8 @@ internal sealed class ShellWorld : SimulatedWorld
 
     public override void Acknowledged(Key key, Change change, long revision) =>
         Witness.Acknowledged(key, change, revision);
+
+    public override TimeToLive? TimeToLiveOf(Change change) => Plan.TimeToLiveOf(change.Ttl);
 
     public override void Shown(Key key, long revision, Value value) => Witness.Shown(key, revision, value);
 

@@ -34,6 +34,9 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     /// <summary>Keys that are not in memory. The run fails if a request reads one before it was fetched.</summary>
     public HashSet<Key> ColdKeys { get; } = [];
 
+    /// <summary>Called when a commit begins.</summary>
+    public Action<StoreBatch>? Writing { get; set; }
+
     public Guid Id => Content.Identity.DiskId;
 
     /// <summary>The next life's view of it, with the next boot number.</summary>
@@ -68,6 +71,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     public void Write(StoreBatch batch, SeenDisks? seen)
     {
         _unsynced = batch;
+        Writing?.Invoke(batch);
         Remembered.Write(world, seen);
     }
 

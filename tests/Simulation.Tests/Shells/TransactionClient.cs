@@ -112,7 +112,12 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     private List<KeyUpdate> Decide(Shape shape, Transcribed request, IReadOnlyList<KeyState> states, UnixTime now)
     {
         request.Writes.Clear();
-        foreach (var (key, state) in shape.Keys.Zip(states)) request.Reads[key.Text] = TextOf(state.Value);
+        request.TimesToLive.Clear();
+        foreach (var (key, state) in shape.Keys.Zip(states))
+        {
+            request.Reads[key.Text] = TextOf(state.Value);
+            request.ExpiresAt[key.Text] = world.TimeOf(state.Expiry.Milliseconds);
+        }
         if (world.Dice.Chance(world.Plan.Conditional)) return [];
         return [.. shape.MayWrite.Order().Select(index =>
         {
@@ -121,15 +126,16 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         })];
     }
 
-    /// <summary>An expiry is a request that may take effect at any time, if the value is still there.</summary>
     private (Value? Value, long Ttl) NewValue(Key key, Transcribed request)
     {
         var value = world.Dice.Chance(world.Plan.Delete) ? null : Attempt.ValueOf(++_value);
         request.Writes[key.Text] = TextOf(value);
+        if (value is null) History.Removals.Add((key, request, request.Invoked));
         if (value is null || !world.Dice.Chance(world.Plan.Expiring)) return (value, 0);
-        var expiry = History.Begin();
-        (expiry.Reads[key.Text], expiry.Writes[key.Text]) = (TextOf(value), null);
-        return (value, world.Dice.Around(100));
+        var milliseconds = world.Dice.Around(_value % 4 == 0 ? 100_000 : 100);
+        var ttl = request.TimesToLive[key.Text] = world.Plan.TimeToLiveOf(milliseconds)!;
+        History.Removals.Add((key, request, ttl.Between(request.Invoked, long.MaxValue).DueAt));
+        return (value, milliseconds);
     }
 
     private void ChangeOne(Key key)
@@ -160,7 +166,13 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     {
         var request = History.Begin();
         foreach (var key in world.Keys) request.Writes[key.Text] = null;
-        Ask(host => host.Store.ClearAsync(0, default).AsTask(), result => End(request, result), _ => Start());
+        History.Removals.AddRange(world.Keys.Select(key => (key, request, request.Invoked)));
+        var ofOtherKeys = world.History.BeginClear();
+        Ask(host => host.Store.ClearAsync(0, default).AsTask(), result =>
+        {
+            End(request, result);
+            world.History.End(ofOtherKeys, result);
+        }, _ => Start());
     }
 
     private void Get(Key key) =>
@@ -168,7 +180,9 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     {
         if (read is ReadResult.Unavailable) return false;
         request.Reads[key.Text] = _seen[key] = TextOf((read as ReadResult.Found)?.Value);
-        if (read is ReadResult.Found found) History.Saw(key, found.Revision, _seen[key]);
+        if (read is not ReadResult.Found found) return true;
+        request.ExpiresAt[key.Text] = world.TimeOf(found.ExpiresAt?.ToUnixTimeMilliseconds());
+        History.Saw(key, found.Revision, _seen[key]);
         return true;
     });
 

@@ -21,6 +21,12 @@ internal sealed class TransactionHistory(ShellWorld world)
 
     public IReadOnlyList<Transcribed> All => _requests;
 
+    /// <summary>
+    /// Each request that has tried to remove a key, with the time from which it could. A backup may show the effect of
+    /// an attempt that failed afterward.
+    /// </summary>
+    public List<(Key Key, Transcribed Request, long From)> Removals { get; } = [];
+
     public bool IsUndecided { get; private set; }
 
     public static string? TextOf(Value? value) => value is null ? null : Encoding.ASCII.GetString(value.Bytes.Span);
@@ -55,12 +61,16 @@ internal sealed class TransactionHistory(ShellWorld world)
             world.Fail(new(key, $"{value} was shown at revision {_revisions[(key, value)]} and at {revision}"));
     }
 
-    /// <summary>Once all nodes are up and the trouble is over.</summary>
-    public Violation? Verdict()
+    /// <summary>Reads all keys, once all nodes are up and the trouble is over.</summary>
+    public void Finish()
     {
         if (!world.Loop.Run(ReleaseTime, () => !world.Keys.Any(IsLocked)))
-            return new(world.Keys.First(IsLocked), "a lock stays");
-        if (!new TransactionClient(world, 0).TryReadAll()) return new(null, "a healed cluster does not serve");
+            throw new Violation(world.Keys.First(IsLocked), "a lock stays");
+        if (!new TransactionClient(world, 0).TryReadAll()) throw new Violation(null, "a healed cluster does not serve");
+    }
+
+    public Violation? Verdict()
+    {
         var (holds, unexplained) = Serializability.Check(_requests, 200_000);
         IsUndecided = holds is null;
         if (unexplained is null) return null;

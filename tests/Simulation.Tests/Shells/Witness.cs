@@ -6,7 +6,7 @@ namespace OrleansKv.Simulation.Shells;
 
 /// <summary>
 /// Sees all disks and all answers to peers, which no node can: what is chosen, and whether a node
-/// promised what is not on its disk.
+/// promised what is not on its disk. It is a second judge beside the model, and adds nothing to the history.
 /// </summary>
 internal sealed class Witness(ShellWorld world)
 {
@@ -47,7 +47,7 @@ internal sealed class Witness(ShellWorld world)
     public void Refused(Key key, Change change, WriteResult answer) => _atTheEnd.Add(() =>
     {
         if (_requests[change.Id] == 1 && Revisions(key, change) is [var revision, ..])
-            throw new Violation(key, $"{change.Id} was answered with {answer}, and applied at {revision}");
+            InnerChecks.Fail(key, $"{change.Id} was answered with {answer}, and applied at {revision}");
     });
 
     public IReadOnlyList<long> Revisions(Key key, Change change) =>
@@ -63,7 +63,7 @@ internal sealed class Witness(ShellWorld world)
     {
         _chosen.Acknowledged(key, change.Id, revision);
         if (!_chosen.IsChosen(key, change, revision))
-            throw new Violation(key, $"{change} was acknowledged at {revision}, which is another request's");
+            InnerChecks.Fail(key, $"{change} was acknowledged at {revision}, which is another request's");
     });
 
     public void Shown(Key key, long revision, Value value) =>
@@ -75,7 +75,7 @@ internal sealed class Witness(ShellWorld world)
     {
         foreach (var ((key, revision), entries) in _seen)
             if (revision <= floor && entries.Any(entry => entry.Epoch >= epoch))
-                throw new Violation(key, $"revision {revision} after a clear to {epoch} with the floor {floor}");
+                InnerChecks.Fail(key, $"revision {revision} after a clear to {epoch} with the floor {floor}");
     });
 
     /// <summary>
@@ -91,7 +91,7 @@ internal sealed class Witness(ShellWorld world)
             if (before is not { IsTombstone: false } || _chosen.Latest(key)!.Revision != before.Revision) return;
             var needed = world.Plan.Changes > 0 ? 1 : world.Quorum; // the disks that had a clear may be gone
             if (world.Nodes.Count(node => node.Disk.Content.State.Epoch > before.Epoch) < needed)
-                world.Fail(new(key, $"a listing leaves out revision {before.Revision}, and nothing later is chosen"));
+                InnerChecks.Fail(key, $"a listing leaves out revision {before.Revision}, and nothing later is chosen");
         };
     }
 
@@ -123,7 +123,7 @@ internal sealed class Witness(ShellWorld world)
         if (holders.Count < world.Quorum) return;
         Cluster ??= configuration;
         if (Cluster.ClusterId != configuration.ClusterId)
-            throw new Violation(null, $"two clusters: {Cluster.ClusterId:N} and {configuration.ClusterId:N}");
+            InnerChecks.Fail(null, $"two clusters: {Cluster.ClusterId:N} and {configuration.ClusterId:N}");
     });
 
     /// <summary>A configuration is that of the cluster as soon as the first node has stored it.</summary>
@@ -135,7 +135,7 @@ internal sealed class Witness(ShellWorld world)
             Cluster = _later[_later.Keys.Max()];
         }
         else if (!_later[next.ConfigurationEpoch].Equals(next))
-            throw new Violation(null, $"two configurations with the epoch {next.ConfigurationEpoch}");
+            InnerChecks.Fail(null, $"two configurations with the epoch {next.ConfigurationEpoch}");
     }
 
     /// <summary>
@@ -155,9 +155,9 @@ internal sealed class Witness(ShellWorld world)
     {
         world.Note(key, $"{node} stores {after.Row}");
         // The commit may also have stored the next configuration.
-        var voting = configurations.FirstOrDefault(stored => stored?.HasMember(node, disk) == true)
-            ?? throw new Violation(key, $"{node} votes with a disk that the cluster does not know");
-        if (IsSuccessor(key)) return;
+        var voting = configurations.FirstOrDefault(stored => stored?.HasMember(node, disk) == true);
+        if (voting is null) InnerChecks.Fail(key, $"{node} votes with a disk that the cluster does not know");
+        if (voting is null || IsSuccessor(key)) return;
         // A promise stores nothing new: the entry may be one that its disk has altered.
         if (after.Row is { Entry: { } entry } row && row.Accepted != before.Row?.Accepted)
             See(key, row.Accepted, entry);
@@ -179,7 +179,7 @@ internal sealed class Witness(ShellWorld world)
             (Request.RaiseFloor m, Reply.CurrentEpoch) => disk.State.Floor.Revision >= m.Revision,
             _ => true,
         };
-        if (!isTrue) throw new Violation(key, $"{node.Id} answered {request} before its sync");
+        if (!isTrue) InnerChecks.Fail(key, $"{node.Id} answered {request} before its sync");
         if (request is Request.Prepare prepare) Prepares.TryAdd((prepare.Key, prepare.Ballot), world.Now);
         if ((request, reply) is (Request.Accept accept, Reply.Acceptance) && !IsSuccessor(accept.Key))
             Accepted(node.Id, accept, _later.GetValueOrDefault(asked.ConfigurationEpoch)?.ToQuorum());
@@ -199,7 +199,8 @@ internal sealed class Witness(ShellWorld world)
         if (!_seen.TryGetValue((key, entry.Revision), out var same)) _seen[(key, entry.Revision)] = same = [];
         if (!same.Add(entry) || SlotExecution.OfSlot(key) is not null || IsOfRetryLog(key)) return;
         if (key == ControlKeys.ClearTarget) return; // nodes write it, and not only to expire it
-        if (world.Plan.TransactionClients > 0) return; // a value may be released and expire in one accept
+        if (world.Plan.TransactionClients > 0) return; // only the model judges the expiries of transactions
+        if (world.Plan.MostClocksAreWrong) return;
         CheckExpiry(key, entry);
         foreach (var applied in entry.Applied)
             if (applied.Id.High >> 63 == 0 && _expired.Add((key, applied.Id)))
@@ -216,7 +217,7 @@ internal sealed class Witness(ShellWorld world)
         foreach (var change in applied)
             if (change.Revision == entry.Revision
                 && _livesUntil.TryGetValue(change.Id, out var until) && entry.ExpiresAt < until && IsNew(entry, change))
-                throw new Violation(key, $"{change.Id} expires {until - entry.ExpiresAt} ms early");
+                InnerChecks.Fail(key, $"{change.Id} expires {until - entry.ExpiresAt} ms early");
     }
 
     /// <summary>An increment keeps the expiry of the value that it finds.</summary>
@@ -228,10 +229,8 @@ internal sealed class Witness(ShellWorld world)
     /// </summary>
     private void Expired(Key key, Entry entry, AppliedChange applied)
     {
-        var at = applied.Revision - 1;
-        if (!WasOverdue(key, entry, at))
-            throw new Violation(key, $"{applied.Id} expired at {applied.Revision} what was not overdue");
-        world.History.Begin(key, Change.Delete(applied.Id, at));
+        if (!WasOverdue(key, entry, applied.Revision - 1))
+            InnerChecks.Fail(key, $"{applied.Id} expired at {applied.Revision} what was not overdue");
     }
 
     /// <summary>

@@ -19,6 +19,7 @@ public sealed class Linearizability
     private readonly Operation[] _operations;
     private readonly DeadEnds _deadEnds = new();
     private readonly OperationSet _required;
+    private readonly int _requiredCount;
     private readonly int[] _twins;
     private readonly int _budget;
 
@@ -29,9 +30,8 @@ public sealed class Linearizability
             .OrderBy(o => o.IsOptional).ThenBy(o => o.Revision).ThenBy(o => o.Invoked)];
         if (_operations.Length > MostOperations)
             throw new ArgumentException($"{_operations.Length} operations on one key are too many to check.");
-        for (var i = 0; i < _operations.Length; i++)
-            if (!_operations[i].IsOptional)
-                _required = _required.With(i);
+        _requiredCount = _operations.Count(o => !o.IsOptional);
+        for (var i = 0; i < _requiredCount; i++) _required = _required.With(i);
         _twins = [.. _operations.Select(TwinOf)];
     }
 
@@ -73,12 +73,21 @@ public sealed class Linearizability
         if (IsPast(state, done)) return false;
         if (_deadEnds.Count >= _budget || !_deadEnds.Add(done & _required, done, state)) return false;
         var limit = FirstReturn(done);
-        for (var i = 0; i < _operations.Length; i++)
+        // Unknown changes come last, because they multiply the orders to try.
+        return TryEach(0, _requiredCount)
+            || (state.Expired(limit) is { } expired && Search(done, expired))
+            || TryEach(_requiredCount, _operations.Length);
+
+        bool TryEach(int first, int end)
         {
-            if (!MayBeNext(i, done, limit) || state.After(_operations[i]) is not { } next) continue;
-            if (Search(done.With(i), next)) return true;
+            for (var i = first; i < end; i++)
+            {
+                if (!MayBeNext(i, done, limit)) continue;
+                if (_operations[i].Outcome == Outcome.Settled && Search(done.With(i), state)) return true;
+                if (state.After(_operations[i], limit) is { } next && Search(done.With(i), next)) return true;
+            }
+            return false;
         }
-        return false;
     }
 
     /// <summary>A query that fits now changes nothing, so taking it immediately excludes no order.</summary>
@@ -90,7 +99,7 @@ public sealed class Linearizability
             var limit = FirstReturn(done);
             for (var i = 0; i < _operations.Length; i++)
                 if (RegisterState.IsQuery(_operations[i]) && MayBeNext(i, done, limit)
-                    && state.After(_operations[i]) == state)
+                    && state.After(_operations[i], limit) == state)
                     done = done.With(i);
         }
         return done;
@@ -100,10 +109,11 @@ public sealed class Linearizability
         !done.Has(i) && _operations[i].Invoked < limit && (_twins[i] < 0 || done.Has(_twins[i]));
 
     /// <summary>
-    /// Unknown changes that do the same stand in for each other: they are taken in the order of their calls.
+    /// Unknown changes that do the same stand in for each other: they are taken in the order of their calls. Those
+    /// whose time to live counts from the call do not.
     /// </summary>
     /// <returns>The one to be taken before this; -1: none.</returns>
-    private int TwinOf(Operation o, int i) => !o.IsOptional
+    private int TwinOf(Operation o, int i) => !o.IsOptional || o.TimeToLive?.Clocks.Early < ClockBounds.Unbounded
         ? -1
         : Array.FindLastIndex(
             _operations, Math.Max(i - 1, 0), i, other => other with { Invoked = o.Invoked } == o);

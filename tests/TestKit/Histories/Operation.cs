@@ -1,6 +1,6 @@
 namespace OrleansKv.TestKit.Histories;
 
-/// <summary>One attempt at one operation, as its client saw it. Times only order the history.</summary>
+/// <summary>One attempt at one operation, as its client saw it. Times are microseconds.</summary>
 /// <param name="Value">What it writes, or what it found; every write has its own.</param>
 /// <param name="Returned">
 /// MaxValue: the client never learned how it ended, so it may take effect at any time.
@@ -25,6 +25,12 @@ public sealed record Operation(
     /// <summary>The value that its condition is about; 0: it is about none.</summary>
     public int Expected { get; init; }
 
+    /// <summary>The time to live that a change carries; null: none.</summary>
+    public TimeToLive? TimeToLive { get; init; }
+
+    /// <summary>The expiry that a read has shown with its value.</summary>
+    public long ExpiresAt { get; init; } = Expiry.Never;
+
     public bool IsOptional => Outcome == Outcome.Unknown;
 
     public override string ToString()
@@ -33,7 +39,9 @@ public sealed record Operation(
         var condition = Condition == default ? "" : $" if {Condition.Kind} {Condition.Revision + Expected}";
         var created = Created ? " created" : "";
         var by = By == 0 ? "" : $" by {By}";
-        return $"[{Invoked} {end}] {Kind}{by} v{Value}{condition}: {Outcome} at {Revision}{created}";
+        var ttl = TimeToLive is null ? "" : $" for {TimeToLive.Duration}";
+        var until = ExpiresAt == Expiry.Never ? "" : $" until {ExpiresAt}";
+        return $"[{Invoked} {end}] {Kind}{by} v{Value}{ttl}{condition}: {Outcome} at {Revision}{created}{until}";
     }
 }
 
@@ -45,4 +53,7 @@ public enum Outcome
     ConditionFailed,
     Found,
     Absent,
+
+    /// <summary>A clear without an answer, whose time is over: it took effect before its return, or never.</summary>
+    Settled,
 }

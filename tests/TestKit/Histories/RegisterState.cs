@@ -13,29 +13,37 @@ public enum OperationKind
     Append,
 }
 
-/// <summary>The specification: one key, as a client of a single machine would see it.</summary>
+/// <summary>
+/// The model of the store: one key, as the manual describes it to a client. It must call no logic of the product, or it
+/// would share the product's mistakes.
+/// </summary>
 /// <param name="Value">0: the key has none.</param>
 /// <param name="Revision">The key's; when not exact, only known to be at least this.</param>
 /// <param name="IsExact">
 /// False after a change whose revision no client received, and while there is no value.
 /// </param>
-public readonly record struct RegisterState(int Value, long Revision, bool IsExact)
+/// <param name="Expiry">Null if there is no value, or it never expires.</param>
+public readonly record struct RegisterState(int Value, long Revision, bool IsExact, Expiry? Expiry = null)
 {
     public static readonly RegisterState Initial = new(0, 0, false);
 
     /// <summary>
     /// What the operation leaves behind if it happens now; null when it could not have ended as it did.
     /// </summary>
-    public RegisterState? After(Operation o) => (o.Kind, o.Outcome) switch
+    /// <param name="latest">The latest time that "now" can be.</param>
+    public RegisterState? After(Operation o, long latest) => (o.Kind, o.Outcome) switch
     {
         (OperationKind.Clear, _) => new(0, Revision, false),
         (OperationKind.Get, Outcome.Absent) => Value == 0 ? this : null,
-        (OperationKind.Get, Outcome.Found) => Value != 0 && Value == o.Value ? At(o.Revision) : null,
+        (OperationKind.Get, Outcome.Found) => Find(o),
         (_, Outcome.ConditionFailed) => Refuse(o),
-        (_, Outcome.Committed) => Change(o),
-        (_, Outcome.Unknown) => ChangeUnseen(o),
+        (_, Outcome.Committed) => Change(o)?.With(ExpiryAfter(o, latest)),
+        (_, Outcome.Unknown) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
         _ => throw new InvalidOperationException($"{o} is no operation."),
     };
+
+    /// <summary>The key after its value has expired; null if that cannot happen before the given time.</summary>
+    public RegisterState? Expired(long latest) => Expiry?.DueAt < latest ? new(0, Revision, false) : null;
 
     /// <summary>Nothing changes: it may as well happen as soon as it can.</summary>
     public static bool IsQuery(Operation o) =>
@@ -47,8 +55,23 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     private RegisterState? At(long revision)
     {
         if (IsExact ? revision != Revision : revision < Revision) return null;
-        return new(Value, revision, true);
+        return new(Value, revision, true, Expiry);
     }
+
+    /// <summary>Only a read must miss an overdue value. A delete or a condition may still find it.</summary>
+    private RegisterState? Find(Operation read)
+    {
+        if (Value == 0 || Value != read.Value || !Expiry.AllowsRead(Expiry, read.Invoked, read.ExpiresAt)) return null;
+        return At(read.Revision)?.With(Expiry?.Exactly(read.ExpiresAt));
+    }
+
+    /// <summary>An increment or an append keeps the expiry of an existing value. Other changes replace it.</summary>
+    private Expiry? ExpiryAfter(Operation o, long latest) =>
+        o.Kind is OperationKind.Increment or OperationKind.Append && Value != 0
+            ? Expiry
+            : o.TimeToLive?.Between(o.Invoked, latest);
+
+    private RegisterState With(Expiry? expiry) => this with { Expiry = Value == 0 ? null : expiry };
 
     private RegisterState? Refuse(Operation o)
     {

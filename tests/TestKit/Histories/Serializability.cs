@@ -39,8 +39,32 @@ public sealed class Serializability
     /// Whether it holds, null if the budget ran out; if not, the first request that no order reaches.
     /// </returns>
     public static (bool? Holds, Transcribed? Unexplained) Check(
-        IReadOnlyCollection<Transcribed> history, int budget = 1_000_000) =>
-            new Serializability(history).Search(budget);
+        IReadOnlyCollection<Transcribed> history, int budget = 1_000_000)
+    {
+        var readers = (
+            from request in history
+            where !request.IsOptional
+            from key in request.ExpiresAt.Keys
+            orderby request.Returned
+            select (Value: (key, request.Reads[key]), Request: request)).ToLookup(r => r.Value, r => r.Request);
+        var all = history.ToList();
+        foreach (var writer in history)
+            foreach (var (key, value) in writer.Writes.Where(write => write.Value is not null))
+            {
+                var appliedBy = readers[(key, value)].Append(writer).Min(request => request.Returned);
+                var expiry = writer.TimesToLive.GetValueOrDefault(key)?.Between(writer.Invoked, appliedBy);
+                foreach (var reader in readers[(key, value)])
+                {
+                    if (!Expiry.AllowsRead(expiry, reader.Invoked, reader.ExpiresAt[key])) return (false, reader);
+                    expiry = expiry?.Exactly(reader.ExpiresAt[key]);
+                }
+
+                // An expiry acts like an unanswered delete of this very value, sent when the value is due.
+                if (expiry is null) continue;
+                all.Add(new(expiry.DueAt) { Reads = { [key] = value }, Writes = { [key] = null } });
+            }
+        return new Serializability(all).Search(budget);
+    }
 
     private (bool?, Transcribed?) Search(int budget)
     {

@@ -19,6 +19,10 @@ public sealed record Answer(int Status, string Body, long? Revision, bool TellsW
     /// <summary>The JSON value of an envelope as its text.</summary>
     public string Value() => Json().GetProperty("value").GetRawText();
 
+    /// <summary>The expiry in an envelope; null if it has none.</summary>
+    public DateTimeOffset? ExpiresAt() =>
+        Json().TryGetProperty("expiresAt", out var time) ? time.Deserialize<DateTimeOffset?>() : null;
+
     public JsonElement Json() => JsonDocument.Parse(Body).RootElement;
 
     public static Answer None(Exception why) => new(0, why.Message, null, false);

@@ -4,10 +4,13 @@ using OrleansKv.TestKit.Histories;
 namespace OrleansKv.TestKit.Processes;
 
 /// <summary>Makes requests and records them with their answers, in the checker's terms.</summary>
-public sealed class Recorder
+/// <param name="hasWrongClock">Whether one node's clock may be wrong, which can keep a value for longer.</param>
+public sealed class Recorder(bool hasWrongClock = false)
 {
     private readonly ConcurrentDictionary<string, ConcurrentQueue<Operation>> _histories = new();
-    private long _now;
+    private readonly HistoryClock _clock = new();
+    private readonly ClockBounds _bounds =
+        hasWrongClock ? HistoryClock.Bounds with { Late = ClockBounds.Unbounded } : HistoryClock.Bounds;
     private int _lastValue;
     private int _count;
 
@@ -30,35 +33,33 @@ public sealed class Recorder
 
     public async Task<Answer> GetAsync(NodeClient client, string key)
     {
-        var invoked = Stamp();
+        var invoked = _clock.Stamp();
         var answer = await client.GetAsync(key);
         if (answer.IsSuccess)
         {
-            var found = new Operation(OperationKind.Get, invoked, Stamp(), Outcome.Found,
+            var found = new Operation(OperationKind.Get, invoked, _clock.Stamp(), Outcome.Found,
                 Value: int.Parse(answer.Value()), Revision: answer.Revision!.Value);
-            Add(key, found);
+            Add(key, found with { ExpiresAt = _clock.TimeOf(answer.ExpiresAt()) });
         }
-        else if (answer.Status == 404) Add(key, new(OperationKind.Get, invoked, Stamp(), Outcome.Absent));
+        else if (answer.Status == 404) Add(key, new(OperationKind.Get, invoked, _clock.Stamp(), Outcome.Absent));
         return answer;
     }
 
     /// <param name="revision">Only over this one; 0 whatever is there.</param>
-    /// <param name="ttl">
-    /// Seconds, or 0. Expiry is to the checker a clear of that one key at any time after the put, or never:
-    /// it is not known whose clock is right.
-    /// </param>
+    /// <param name="ttl">The time to live in seconds; 0: none.</param>
     public async Task<Answer> PutAsync(NodeClient client, string key, long revision = 0, int ttl = 0)
     {
         var (value, condition) = (Interlocked.Increment(ref _lastValue), default(Condition));
         if (revision != 0) condition = Condition.At(revision);
-        var invoked = Stamp();
+        var invoked = _clock.Stamp();
         var answer = await client.PutAsync(key, $"{value}", revision == 0 ? null : $"\"{revision}\"", ttl);
         var put = new Operation(
-            OperationKind.Put, invoked, Stamp(), OutcomeOf(answer), condition, value, answer.Revision ?? 0,
+            OperationKind.Put, invoked, _clock.Stamp(), OutcomeOf(answer), condition, value, answer.Revision ?? 0,
             answer.Status == 201);
-        if (!answer.IsSurelyNotApplied) Add(key, put);
-        var mayStand = put.Outcome is Outcome.Committed or Outcome.Unknown && !answer.IsSurelyNotApplied;
-        if (ttl > 0 && mayStand) Add(key, new(OperationKind.Clear, invoked, 0, Outcome.Unknown));
+        if (ttl > 0) put = put with { TimeToLive = new(ttl * ClockBounds.Second, _bounds) };
+
+        // A put is sent only once, so a 507 is final. A delete may have been sent again on a new connection.
+        if (!answer.IsSurelyNotApplied && answer.Status != 507) Add(key, put);
         return answer;
     }
 
@@ -68,9 +69,9 @@ public sealed class Recorder
     /// </summary>
     public async Task<Answer> DeleteAsync(NodeClient client, string key)
     {
-        var invoked = Stamp();
+        var invoked = _clock.Stamp();
         var answer = await client.DeleteAsync(key);
-        var delete = new Operation(OperationKind.Clear, invoked, Stamp(), OutcomeOf(answer));
+        var delete = new Operation(OperationKind.Clear, invoked, _clock.Stamp(), OutcomeOf(answer));
         if (answer.Status == 404) delete = delete with { Kind = OperationKind.Get, Outcome = Outcome.Absent };
         if (!answer.IsSurelyNotApplied) Add(key, delete);
         return answer;
@@ -90,7 +91,4 @@ public sealed class Recorder
             .Enqueue(operation.IsOptional ? operation with { Returned = long.MaxValue } : operation);
         Interlocked.Increment(ref _count);
     }
-
-    /// <summary>Only the order counts.</summary>
-    private long Stamp() => Interlocked.Increment(ref _now);
 }

@@ -1,0 +1,71 @@
+using static OrleansKv.TestKit.Histories.OperationKind;
+
+namespace OrleansKv.Simulation;
+
+/// <summary>What the model allows of times to live, on histories made by hand.</summary>
+public sealed class ExpiryModelTests
+{
+    private static readonly TimeToLive Ttl = new(100, new(Early: 5, Late: 10));
+
+    /// <summary>Its expiry is between 95 and 130, so it may vanish after 90, and no read finds it after 140.</summary>
+    private static readonly Operation Lease =
+        new(Put, 0, 20, Outcome.Committed, Value: 7, Revision: 1, Created: true) { TimeToLive = Ttl };
+
+    [Theory]
+    [InlineData(89, false), InlineData(91, true)]
+    public void A_value_vanishes_only_when_it_is_due(int time, bool holds) =>
+        Assert.Equal(holds, Linearizability.Holds([Lease, Absent(time)]));
+
+    [Theory]
+    [InlineData(140, 130, true), InlineData(141, 130, false)]
+    [InlineData(30, 95, true), InlineData(30, 94, false), InlineData(30, 131, false)]
+    [InlineData(30, Expiry.Never, false)]
+    public void A_read_shows_the_expiry_that_was_sent_and_obeys_it(int time, long shown, bool holds) =>
+        Assert.Equal(holds, Linearizability.Holds([Lease, Found(time, shown)]));
+
+    [Theory]
+    [InlineData(Put, false), InlineData(Touch, false), InlineData(Increment, true), InlineData(Append, true)]
+    public void Only_increments_and_appends_keep_an_expiry(OperationKind kind, bool mayVanish)
+    {
+        var next = new Operation(kind, 30, 40, Outcome.Committed, Value: 8, Revision: 2, By: 1);
+        Assert.True(Linearizability.Holds([Lease, next]));
+        Assert.Equal(mayVanish, Linearizability.Holds([Lease, next, Absent(500)]));
+    }
+
+    [Theory]
+    [InlineData(611, true), InlineData(612, false)]
+    public void An_unknown_write_counts_from_its_first_sight_at_the_latest(long shown, bool holds)
+    {
+        var unknown = Lease with { Outcome = Outcome.Unknown, Returned = long.MaxValue, Revision = 0 };
+        Assert.Equal(holds, Linearizability.Holds([unknown, Found(500, shown)]));
+    }
+
+    [Fact]
+    public void An_expiry_does_not_move_between_reads() =>
+        Assert.False(Linearizability.Holds([Lease, Found(30, 100), Found(40, 101)]));
+
+    [Fact]
+    public void A_delete_may_find_an_overdue_value() => Assert.True(
+        Linearizability.Holds([Lease, new(Delete, 500, 501, Outcome.Committed, Condition.Exists, Revision: 2)]));
+
+    [Fact]
+    public void Wrong_clocks_end_only_a_value_that_has_an_expiry()
+    {
+        Assert.True(Linearizability.Holds([Lease with { TimeToLive = new(100, ClockBounds.None) }, Absent(30)]));
+        Assert.False(Linearizability.Holds([Lease with { TimeToLive = null }, Absent(30)]));
+    }
+
+    [Theory]
+    [InlineData(89, null, false), InlineData(91, null, true), InlineData(140, "7", true), InlineData(141, "7", false)]
+    public void Transactions_have_the_same_bounds(int time, string? value, bool holds)
+    {
+        var write = new Transcribed(0) { Returned = 20, Writes = { ["x"] = "7" }, TimesToLive = { ["x"] = Ttl } };
+        var read = new Transcribed(time) { Returned = time, Reads = { ["x"] = value }, ExpiresAt = { ["x"] = 130 } };
+        Assert.Equal(holds, Serializability.Check([write, read]).Holds);
+    }
+
+    private static Operation Found(int time, long shown) =>
+        new(Get, time, time + 1, Outcome.Found, Value: 7, Revision: 1) { ExpiresAt = shown };
+
+    private static Operation Absent(int time) => new(Get, time - 1, time, Outcome.Absent);
+}

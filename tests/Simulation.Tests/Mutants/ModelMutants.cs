@@ -1,0 +1,66 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Operations.Snapshots;
+using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Simulation.Aging;
+using OrleansKv.Simulation.Shells;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>The controls of the model: faults that random seeds must find in the clients' answers alone.</summary>
+internal static class ModelMutants
+{
+    public static IEnumerable<Mutant> All => [.. OfLostWrites, .. OfTimesToLive];
+
+    private static IEnumerable<Mutant> OfLostWrites =>
+    [
+        Again("an expiry deletes the revision of a local row", "stranded"),
+        Again("an expiry deletes any value that expires", "stranded"),
+        Again("a clear is installed without being chosen", "stranded-clears"),
+        Again("the eraser acts on a key's current row, not on the one that has aged", "stays-slow") with
+        {
+            Check = typeof(KnobRun).FullName!,
+            Seeds = 12,
+        },
+        Seen("a backup leaves out the keys that are locked", "transaction-backups",
+            new Edit(typeof(SnapshotMerge), "ResolveAsync", "return slot.Resolve(key, locked);",
+                "return locked with { Value = null, Lock = null };")),
+    ];
+
+    private static IEnumerable<Mutant> OfTimesToLive =>
+    [
+        Seen("a put drops its time to live", "leases",
+            Rule("new(change.Value, change.Expiry)", "new(change.Value, UnixTime.None)")),
+        Seen("a put without a time to live keeps the old one", "leases", Rule(
+            "new(change.Value, change.Expiry)",
+            "new(change.Value, change.Expiry.IsNone ? KeptExpiry(change, entry) : change.Expiry)")),
+        Seen("a touch renews nothing", "leases",
+            Rule("new(entry.Value, change.Expiry,", "new(entry.Value, new(entry.ExpiresAt),")),
+        Seen("an increment replaces the expiry", "leases",
+            new Edit(typeof(ChangeRules), "Increment", "KeptExpiry(change, entry)", "change.Expiry")),
+        Seen("a time to live is a second too long", "leases", new Edit(
+            typeof(KeyOperations), "ChangeAsync", "ExpiringFrom(new(now))", "ExpiringFrom(new(now + 1000))")),
+        Seen("a read expires a value early", "leases",
+            new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 200")),
+        Seen("a read shows an overdue value", "stranded", new Edit(
+            typeof(KeyOperations), "ResultOrExpireAsync", "!cluster.StoreTime.IsDue(entry)", "entry.Revision >= 0")),
+        Seen("a transaction drops a time to live", "transaction-leases",
+            new Edit(typeof(TransactionRules), "Writes", "update.Expiry.Milliseconds", "0")),
+        Seen("values expire early among transactions", "transaction-leases",
+            new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 60_000")),
+    ];
+
+    private static Edit Rule(string from, string to) => new(typeof(ChangeRules), "Apply", from, to);
+
+    /// <summary>The edits of another control, which a scenario or the witness catches.</summary>
+    private static Mutant Again(string name, string theme) =>
+        Seen(name, theme, StrandedMutants.All.Concat(AgingMutants.All).Single(mutant => mutant.Name == name).Edits);
+
+    private static Mutant Seen(string name, string theme, params Edit[] edits) => new($"model: {name}", 100, edits)
+    {
+        Check = typeof(ShellRun).FullName!,
+        Theme = theme,
+        IsJudgedByClients = true,
+    };
+}
