@@ -12,7 +12,7 @@ namespace OrleansKv.Simulation.Stranded;
 /// </summary>
 internal sealed class StrandingLoad(ShellWorld world)
 {
-    private const int KeysPerStranding = 8;
+    private const int KeysPerStranding = 12;
     private const long LongLife = 3_600_000;
 
     /// <summary>The "few seconds" after its deadline in which the survivors decide a clear.</summary>
@@ -40,9 +40,12 @@ internal sealed class StrandingLoad(ShellWorld world)
     private void WriteFirstValues()
     {
         var victim = world.Node(Dice.Pick(world.Voters.ToArray()));
-        Key[] keys = [.. Enumerable.Range(_keys.Count, KeysPerStranding).Select(i => Key.From($"quiet{i}"))];
+
+        // Mostly its own keys: it acts on those first when it returns.
+        var keys = Enumerable.Range(0, int.MaxValue).Select(i => Key.From($"quiet{i}")).Except(_keys)
+            .Where(key => world.OwnerOf(key) == victim || Dice.Chance(0.1)).Take(KeysPerStranding).ToArray();
         _keys.AddRange(keys);
-        foreach (var key in keys.Where(_ => Dice.Chance(0.8))) Write(victim, key, world.NewPut());
+        foreach (var key in keys.Where(_ => Dice.Chance(0.8))) Write(victim, key, world.NewPut(), shortLived: 0.2);
         After(300, () => Strand(victim, keys));
     }
 
@@ -57,8 +60,12 @@ internal sealed class StrandingLoad(ShellWorld world)
         }
         else
         {
-            LeaveAt(victim, batch => HasOwnAccept(victim, batch, keys));
-            foreach (var key in keys) Write(victim, key, AnyChange());
+            // Its accepts stay in its buffers, so that the keys before the one at which it leaves are stranded too.
+            Lose(request => IsCatchUp(request) || (request is PeerRequest.Protocol(Request.Accept accept)
+                && accept.Ballot.Node == victim.Id && keys.Contains(accept.Key)));
+            var commits = Dice.Between(1, 2);
+            LeaveAt(victim, batch => HasOwnAccept(victim, batch, keys) && --commits == 0);
+            foreach (var key in keys) Write(victim, key, AnyChange(), shortLived: 0.7);
         }
         After(world.Plan.StrandsClears ? _ask.Limit + SettleTime : 500, () => StayAway(victim, keys));
     }
@@ -73,6 +80,7 @@ internal sealed class StrandingLoad(ShellWorld world)
         if (world.IsCalm || !isTheCommit(batch)) return;
         world.Note(null, $"{victim.Id} is cut off at its own commit");
         victim.Disk.Writing = null;
+        world.Loses = null;
         world.Isolated = victim.Id;
         world.Network.BreakAll(victim.Process!);
         if (Dice.Chance(0.5)) After(2 * world.Plan.SyncTime, victim.Crash);
@@ -81,12 +89,13 @@ internal sealed class StrandingLoad(ShellWorld world)
     private void StayAway(ShellNode victim, Key[] keys)
     {
         victim.Disk.Writing = null;
+        world.Loses = null;
         if (world.Plan.StrandsClears) world.History.SettleClears();
         StrandedWrites += keys.Count(key => IsOnlyAt(victim, key));
         var absence = Dice.Between(1500, 3000);
         foreach (var key in keys)
         {
-            if (Dice.Chance(0.5)) Write(AnyBut(victim), key, AnyChange());
+            if (Dice.Chance(0.5)) Write(AnyBut(victim), key, AnyChange(), shortLived: 0.3);
             if (Dice.Chance(0.5)) continue;
             for (var i = 0; i < 4; i++) After(Dice.Between(0, absence), () => _ask.Get(AnyBut(victim), key, _ => { }));
         }
@@ -99,14 +108,18 @@ internal sealed class StrandingLoad(ShellWorld world)
         world.Note(null, $"{victim.Id} returns");
         world.Isolated = null;
         if (victim.Process is null) victim.Start();
-        world.Loses = request => !world.IsCalm && request is PeerRequest.Changes;
-        After(Dice.Between(500, 2500), () =>
+        Lose(IsCatchUp);
+        After(Dice.Between(1500, 2500), () =>
         {
             world.Loses = null;
             _left--;
             Start();
         });
     }
+
+    private void Lose(Predicate<PeerRequest> isLost) => world.Loses = request => !world.IsCalm && isLost(request);
+
+    private static bool IsCatchUp(PeerRequest request) => request is PeerRequest.Changes or PeerRequest.Entries;
 
     private bool IsOnlyAt(ShellNode victim, Key key) => victim.Disk.Content.Read(key) is { Entry: not null } row
         && !world.Nodes.Any(node => node != victim && node.Disk.Content.Read(key)?.Accepted >= row.Accepted);
@@ -119,11 +132,11 @@ internal sealed class StrandingLoad(ShellWorld world)
         _ => world.NewPut(),
     };
 
-    private void Write(ShellNode node, Key key, Change change)
+    /// <param name="shortLived">The chance of a time to live that ends while the node is away.</param>
+    private void Write(ShellNode node, Key key, Change change, double shortLived)
     {
-        var shortLife = Dice.Between(100, 1000);
-        var ttl = change.IsDelete ? 0 : Dice.Pick(0, shortLife, shortLife, LongLife);
-        _ask.Change(node, key, change with { Ttl = ttl }, _ => { });
+        var ttl = Dice.Chance(shortLived) ? Dice.Between(100, 1000) : Dice.Pick(0, LongLife);
+        _ask.Change(node, key, change.IsDelete ? change : change with { Ttl = ttl }, _ => { });
     }
 
     private ShellNode AnyBut(ShellNode victim) =>
