@@ -112,8 +112,10 @@ internal sealed class FaultLoad : IAsyncDisposable
         {
             < 40 => Recorder.GetAsync(client, key),
             < 56 => Recorder.PutAsync(client, key),
-            < 66 => Recorder.PutAsync(client, key, ttl: 1),
-            < 70 => Recorder.PutAsync(client, key, ttl: 3600),
+            < 62 => Recorder.PutAsync(client, key, ttl: 1),
+            < 66 => Recorder.PutAsync(client, key, ttl: 3600),
+            // With a revision, a stranded put cannot explain the loss of a later value by arriving late.
+            < 78 => Recorder.PutAsync(client, key, revision, ttl: 1),
             < 92 => Recorder.PutAsync(client, key, revision),
             _ => Recorder.DeleteAsync(client, key),
         };

@@ -81,7 +81,13 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>How often a node goes away with writes that only it has stored.</summary>
     public int Strandings { get; init; }
 
-    /// <summary>Whether those writes are clears. The other nodes must then be free of faults.</summary>
+    /// <summary>
+    /// The share of stranded writes that name a revision. Without one, clients cannot tell the loss of a later value
+    /// from a stranded write that arrived late and then expired.
+    /// </summary>
+    public double StrandedConditional { get; init; }
+
+    /// <summary>Whether the stranded writes are clears. The other nodes must then be free of faults.</summary>
     public bool StrandsClears { get; init; }
 
     /// <summary>Is added to every clock. Other runs begin in 1970, from where no clock can step far back.</summary>

@@ -62,7 +62,8 @@ internal static class ShellThemes
         }.ToFrozenDictionary();
 
     /// <summary>Nodes go away with stranded writes, and nothing else goes wrong.</summary>
-    private static ShellPlan Stranded(ShellPlan plan) => Healthy(plan) with { Strandings = 2, Clients = 0, Routed = 0 };
+    private static ShellPlan Stranded(ShellPlan plan) =>
+        Healthy(plan) with { Strandings = 2, StrandedConditional = 0.8, Clients = 0, Routed = 0 };
 
     /// <summary>All kinds of change with times to live, and pauses in which these end.</summary>
     private static ShellPlan Leases(ShellPlan plan) => Healthy(plan) with

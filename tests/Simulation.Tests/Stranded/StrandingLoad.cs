@@ -20,6 +20,7 @@ internal sealed class StrandingLoad(ShellWorld world)
 
     private readonly ShellRequests _ask = new(world);
     private readonly List<Key> _keys = [];
+    private readonly Dictionary<Key, long> _revisions = [];
     private int _left = world.Plan.Strandings;
 
     /// <summary>The keys so far. No other client may write them.</summary>
@@ -65,7 +66,7 @@ internal sealed class StrandingLoad(ShellWorld world)
                 && accept.Ballot.Node == victim.Id && keys.Contains(accept.Key)));
             var commits = Dice.Between(1, 2);
             LeaveAt(victim, batch => HasOwnAccept(victim, batch, keys) && --commits == 0);
-            foreach (var key in keys) Write(victim, key, AnyChange(), shortLived: 0.7);
+            foreach (var key in keys) Write(victim, key, Guarded(key, AnyChange()), shortLived: 0.7);
         }
         After(world.Plan.StrandsClears ? _ask.Limit + SettleTime : 500, () => StayAway(victim, keys));
     }
@@ -124,6 +125,11 @@ internal sealed class StrandingLoad(ShellWorld world)
     private bool IsOnlyAt(ShellNode victim, Key key) => victim.Disk.Content.Read(key) is { Entry: not null } row
         && !world.Nodes.Any(node => node != victim && node.Disk.Content.Read(key)?.Accepted >= row.Accepted);
 
+    private Change Guarded(Key key, Change change) =>
+        Dice.Chance(world.Plan.StrandedConditional) && _revisions.TryGetValue(key, out var revision)
+            ? change with { Condition = Condition.At(revision) }
+            : change;
+
     private Change AnyChange() => Dice.Between(1, 8) switch
     {
         1 => Change.Delete(world.NewId()),
@@ -136,7 +142,10 @@ internal sealed class StrandingLoad(ShellWorld world)
     private void Write(ShellNode node, Key key, Change change, double shortLived)
     {
         var ttl = Dice.Chance(shortLived) ? Dice.Between(100, 1000) : Dice.Pick(0, LongLife);
-        _ask.Change(node, key, change.IsDelete ? change : change with { Ttl = ttl }, _ => { });
+        _ask.Change(node, key, change.IsDelete ? change : change with { Ttl = ttl }, result =>
+        {
+            if (result is WriteResult.Committed committed) _revisions[key] = committed.Revision;
+        });
     }
 
     private ShellNode AnyBut(ShellNode victim) =>
