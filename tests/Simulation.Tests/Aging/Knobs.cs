@@ -63,7 +63,9 @@ internal static class Knobs
 
         // Queues
         Throttle(typeof(Replication.Replicas.Replica), "MaxBatch", 1, 3),
-        Throttle(typeof(Limits), "ReplicaQueue", 4, 16),
+        // Catch-up repeats a page until the queue takes all its refused copies. The real queue holds 65 pages.
+        new(typeof(Limits), "ReplicaQueue",
+            (plan, dice) => plan.DemandsProgress ? null : dice.Between(4, 16) + (50 * plan.Strandings)),
         Throttle(typeof(Limits), "PeerQueue", 8, 16),
         Throttle(typeof(WaitingOperations), "most", 4, 16),
         Size(typeof(ActivationBudget), "PerSecond", 1, 2) with { Gate = "next > now + SecondMilliseconds" },
