@@ -20,7 +20,7 @@ internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposab
     public bool IsRefused { get; private set; }
 
     /// <summary>
-    /// Notes a value. Once the values are no longer small, the read is charged as if all its keys had such a value.
+    /// Notes a value. Once the values are no longer small, the read is charged as if all its keys had the largest.
     /// Reads that were charged key by key could each get a part of the budget, and none enough.
     /// </summary>
     public bool TryHold(Value? value)
@@ -29,16 +29,22 @@ internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposab
         lock (_gate)
         {
             _seen += bytes;
-            if (IsRefused || _charged > 0 || _seen <= SmallBytes) return !IsRefused;
             var charge = (int)Math.Min((long)bytes * keys, MaxBytes);
-            if (budget.TryEnter(charge)) _charged = charge;
-            else IsRefused = true;
+            if (IsRefused || charge <= _charged || _seen <= SmallBytes) return !IsRefused;
+            if (_charged > 0) budget.Leave(_charged);
+            IsRefused = !budget.TryEnter(charge);
+            _charged = IsRefused ? 0 : charge;
             return !IsRefused;
         }
     }
 
     public void Dispose()
     {
-        if (_charged > 0) budget.Leave(_charged);
+        lock (_gate)
+        {
+            if (_charged > 0) budget.Leave(_charged);
+            _charged = 0;
+            IsRefused = true; // a late answer must not be charged, since nothing would release it
+        }
     }
 }

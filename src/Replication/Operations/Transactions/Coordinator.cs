@@ -139,7 +139,7 @@ internal sealed class Coordinator(
 
         // Nothing was locked. Members with a later deadline return to the queue.
         members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-            .ForEach(member => member.SetResult(isBacklogged ? OutOfTime() : cluster.Refusals.Explain(NotBegun)));
+            .ForEach(member => member.SetResult(cluster.Refusals.Explain(isBacklogged ? Backlogged : NotBegun)));
     }
 
     /// <summary>Blames overload if all slots are in use. Transactions that wait for one busy key need few.</summary>
