@@ -211,6 +211,17 @@ public class LockWrapping
         Assert.Contains("The lock is held until", await OutputAsync(cluster, Script));
     }
 
+    /// <summary>The output ends only when the command and its orphan have ended.</summary>
+    [LinuxFact]
+    public async Task The_guard_ends_the_orphan_of_a_running_command_when_kv_is_killed()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = """
+            "$@" lock job -- sh -c '(sleep 600 &); sleep 4; echo ran; kill -9 $PPID; sleep 600' &
+            """;
+        Assert.Equal("ran\n", await OutputAsync(cluster, Script));
+    }
+
     [LinuxFact]
     public async Task The_CA_can_come_from_a_pipe()
     {

@@ -87,7 +87,7 @@ internal sealed class LockGuard(Process process) : IDisposable
         }
     }
 
-    /// <summary>Tells the guard process of a process that has outlived the command.</summary>
+    /// <summary>Tells the guard process of a process that it cannot find through its parent.</summary>
     public void AddLeftover(int id, string began) => Send($"{id} {began}\n");
 
     /// <summary>Stops the guard process.</summary>

@@ -6,6 +6,7 @@ namespace OrleansKv.Cli.Locks;
 internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string name, bool json)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan OrphanInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private ProcessTree? _tree;
@@ -46,8 +47,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         using var group = await GroupSignals.StartAsync(ProcessTree.Passed, terminal.Time, cancellation);
         terminal.Interrupts.Divert(ProcessTree.Passed, signal => Forward(signal, group));
         var exit = Start(guard, lease, windDown, command, cancellation).Exit;
-        await ((Task)exit).WaitAsync(lease.Lost)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await WaitForExitAsync(exit, guard, lease.Lost);
         var isLost = lease.Lost.IsCancellationRequested;
         if (!isLost && await _tree!.WasInterruptedAsync(await exit))
             isLost = !await WaitForLeftoversAsync(guard, windDown, lease.Lost);
@@ -56,6 +56,25 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         isLost |= await guard.DismissAsync();
         await ending;
         return isLost ? throw Lost(lease, " The command was ended.") : (await exit).Code;
+    }
+
+    /// <summary>
+    /// Waits until the command exits or the lock is lost. Meanwhile the guard is told of the command's orphans, which
+    /// it could not find once kv has been killed.
+    /// </summary>
+    private async Task WaitForExitAsync(Task exit, LockGuard guard, CancellationToken lost)
+    {
+        IReadOnlyList<(int Id, string Began)> guarded = [];
+        while (true)
+        {
+            await exit.WaitAsync(OrphanInterval, terminal.Time, lost)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            if (exit.IsCompleted || lost.IsCancellationRequested) return;
+            var roots = _tree!.Roots();
+            if (roots.Count < 2) continue;
+            foreach (var (id, began) in roots.Except(guarded)) guard.AddLeftover(id, began);
+            guarded = roots;
+        }
     }
 
     /// <summary>

@@ -113,12 +113,20 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
         }
     }
 
-    /// <summary>Adds a process that has outlived the command, and so cannot be found through its parent.</summary>
+    /// <summary>Lists the command, followed by the orphans that kv has adopted. Empty except on Linux.</summary>
+    public IReadOnlyList<(int Id, string Began)> Roots() => earlier is null
+        ? []
+        : [.. FromProc().Where(p => p.Parent == Environment.ProcessId && (p.Id == root || IsAdopted(p)))
+            .OrderBy(p => p.Id != root).Select(p => p.Identity)];
+
+    /// <summary>
+    /// Adds a process that cannot be found through its parent. If the command still runs, it must be added first.
+    /// </summary>
     public void AddLeftover(int id, string began)
     {
         lock (_members)
         {
-            _members.Remove(root); // its id may be reused
+            if (_members.GetValueOrDefault(root) is null) _members.Remove(root); // its id may be reused
             _members[id] = began;
         }
     }
