@@ -17,8 +17,9 @@ public sealed class SudoTests : IDisposable
         await InstallAsync();
         await File.WriteAllTextAsync($"{Home}/cluster.json", """{"nodes":["127.0.0.1"],"tls":{"cluster":"test"}}""");
         Succeeded(await AsUserAsync("certs create"));
+        await ShellAsync("chmod 644 home/certs/A.*");
         Succeeded(await KvCommand.RunAsync(Home, "certs renew"));
-        Assert.Equal("nobody 600\nnobody 600", await ShellAsync("stat -c '%U %a' home/certs/A.*"));
+        Assert.Equal("nobody 644\nnobody 600", await ShellAsync("stat -c '%U %a' home/certs/A.*"));
 
         await ShellAsync("chown root home/certs/ca.key");
         Assert.Contains("ca.key belongs to the user root, not to nobody", (await AsUserAsync("certs renew")).Error);

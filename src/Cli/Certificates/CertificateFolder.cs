@@ -75,7 +75,7 @@ internal sealed class CertificateFolder(string folder)
             KeepCopy(file + DurableFile.Unfinished); // a name that people also give to their next key
         }
         // In this order, a CA survives a crash in between: the old key still has its certificate in the new file.
-        DurableFile.WritePrivate(CertificateOf(name), text);
+        DurableFile.WriteKeepingReaders(CertificateOf(name), text);
         DurableFile.WritePrivate(KeyOf(name), key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 

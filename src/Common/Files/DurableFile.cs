@@ -23,7 +23,16 @@ public static class DurableFile
     public static void WritePrivate(string path, string text) => WritePrivate(path, Encoding.UTF8.GetBytes(text));
 
     /// <inheritdoc cref="WritePrivate(string, string)"/>
-    public static void WritePrivate(string path, byte[] content)
+    public static void WritePrivate(string path, byte[] content) => Write(path, content, isSecret: true);
+
+    /// <summary>
+    /// Like <see cref="WritePrivate(string, string)"/>, for text that is no secret, such as a certificate. If root
+    /// replaces the file, whoever could read it still can.
+    /// </summary>
+    public static void WriteKeepingReaders(string path, string text) =>
+        Write(path, Encoding.UTF8.GetBytes(text), isSecret: false);
+
+    private static void Write(string path, byte[] content, bool isSecret)
     {
         var whole = path + Unfinished;
         File.Delete(whole);
@@ -31,7 +40,7 @@ public static class DurableFile
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = Private;
         using (var file = new FileStream(whole, options))
         {
-            KeepOwner(file, Path.GetFullPath(path));
+            KeepOwner(file, Path.GetFullPath(path), isSecret);
             file.Write(content);
             file.Flush(flushToDisk: true);
         }
@@ -50,7 +59,7 @@ public static class DurableFile
     }
 
     /// <summary>Keeps a file that root writes readable for the user or the service that it is meant for.</summary>
-    private static void KeepOwner(FileStream file, string path)
+    private static void KeepOwner(FileStream file, string path, bool isSecret)
     {
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess) return;
         var folder = Path.GetDirectoryName(path)!;
@@ -62,8 +71,9 @@ public static class DurableFile
             return;
 
         // A service often reads root's file through its group.
-        if (isReplaced && owner is { User: 0, Group: not 0 })
-            File.SetUnixFileMode(file.SafeFileHandle, Private | (File.GetUnixFileMode(path) & UnixFileMode.GroupRead));
+        if (!isReplaced || (isSecret && owner is not { User: 0, Group: not 0 })) return;
+        var readers = isSecret ? UnixFileMode.GroupRead : UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+        File.SetUnixFileMode(file.SafeFileHandle, Private | (File.GetUnixFileMode(path) & readers));
     }
 
     /// <summary>
