@@ -181,7 +181,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
         var waiting = host.Proposers.ProposeAsync(Key.From(keys[4]), null, host.Cluster.Clock.Deadline);
         var late = await host.Proposers.ProposeAsync(Key.From(keys[5]), null, host.Cluster.Clock.DeadlineIn(9)!.Value);
-        Assert.Contains("large histories", Assert.IsType<WriteResult.NotApplied>(late.Result).Reason);
+        Assert.Contains("large values or histories", Assert.IsType<WriteResult.NotApplied>(late.Result).Reason);
         result.SetResult(default);
         await Task.WhenAll(holders).Soon();
         Assert.IsType<WriteResult.Committed>((await waiting.Soon()).Result);
