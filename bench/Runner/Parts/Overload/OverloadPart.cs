@@ -62,15 +62,16 @@ internal sealed class OverloadPart(Options options)
         using var clients = new ServiceClients(store);
         await store.StartAsync();
         var both = new[] { ("Orleans client", 1, clients.OverOrleans), ("HTTP client", 3, clients.OverHttp) };
-        foreach (var (name, colour, connecting) in both)
-        {
-            var client = await connecting.Value;
-            await OpenLoad.CapacityAsync(PutAsync, Math.Min(options.WarmSeconds, 30));
-            await MeasureAsync(name, colour, store, PutAsync);
 
-            async Task<CallEnd> PutAsync() => EndOf(await client.TrySetAsync(Protocol.KeyName(AnyKey), Content));
-        }
+        // Both warm up first. Nodes that are still compiling would show a capacity that no multiple overloads.
+        foreach (var (_, _, connecting) in both)
+            await OpenLoad.CapacityAsync(PutOf(await connecting.Value), options.WarmSeconds / 2.0);
+        foreach (var (name, colour, connecting) in both)
+            await MeasureAsync(name, colour, store, PutOf(await connecting.Value));
         await clients.StopAsync();
+
+        Func<Task<CallEnd>> PutOf(IKeyValueClient client) =>
+            async () => EndOf(await client.TrySetAsync(Protocol.KeyName(AnyKey), Content));
     }
 
     private async Task MeasureEtcdAsync()
