@@ -75,7 +75,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
     {
         var status = view.Status with { BusyKeys = engine.Sampler.Busiest(caller) };
         if (status.StuckLock is not null && !caller.Allows(new(Role.Read, "")))
-            status = status with { StuckLock = "A key stays locked; a token for all keys shows which" };
+            status = status with { StuckLock = "A transaction keeps a key locked; a token for all keys shows which" };
         return caller is { Prefixes.Count: > 0 } && status.Verification is { Found.Count: > 0 } last
             ? status with { Verification = last with { Found = [.. last.Found.Where(MayRead)] } }
             : status;
@@ -124,7 +124,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
     /// </summary>
     public async ValueTask<Problem?> ReportBackupAsync(ApiRequest request)
     {
-        const string Usage = "POST /_/backup?keys=N reports a backup of N keys as complete. It makes none.";
+        const string Usage =
+            "POST /_/backup?keys=N reports a backup of N keys as complete. To make a backup, run 'kv backup'.";
         if (!request.Query.HasOnly("keys") || !long.TryParse(
             request.Query.Find("keys").Value, NumberStyles.None, CultureInfo.InvariantCulture, out var keys))
             return Problems.BadRequest(Usage);

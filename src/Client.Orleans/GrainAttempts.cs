@@ -123,7 +123,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             }
             catch (TypeLoadException)
             {
-                return KeyWrite.From(new WriteResult.NotApplied("The node runs a version that has no sequences."));
+                return KeyWrite.From(
+                    new WriteResult.NotApplied("The node runs a version that has no sequences: upgrade it."));
             }
         }
     }
@@ -156,7 +157,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             }
             catch (TypeLoadException)
             {
-                var old = new WriteResult.NotApplied("The node runs an older program, which has no transactions.");
+                var old = new WriteResult.NotApplied(
+                    "The node runs an older version, which has no transactions: upgrade it.");
                 return new(KeyWrite.From(old), false, [], null);
             }
         }

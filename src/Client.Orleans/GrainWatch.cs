@@ -40,7 +40,7 @@ internal sealed class GrainWatch(
                     if (_revisions?.IsNew(found) is not false)
                         yield return found;
             _revisions?.Clear();
-            yield return new StoreEvent.Resync("The token is from another cluster, or too old.", null);
+            yield return new StoreEvent.Resync("The watch token is from another cluster, or too old.", null);
         }
     }
 
@@ -74,7 +74,8 @@ internal sealed class GrainWatch(
         WatchKind.Clear => new StoreEvent.Cleared(e.Revision, e.Token),
         WatchKind.Resync => new StoreEvent.Resync(e.Reason ?? "", e.Token),
         WatchKind.Synced => new StoreEvent.Synced(e.Token),
-        _ => throw new NotSupportedException($"{e.Kind} is not an event that this version of the client knows."),
+        _ => throw new NotSupportedException(
+            $"{e.Kind} is not an event that this version of the client knows: update the OrleansKv packages."),
     };
 
     private static Value? ValueOf(KeyEvent e) => Bytes.ToValue(e.Value, e.ContentType);

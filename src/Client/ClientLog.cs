@@ -61,7 +61,8 @@ internal static partial class ClientLog
     [LoggerMessage(315, LogLevel.Warning, "The keys '{Used}' and '{Other}' both set '{Setting}'; the first is used.")]
     public static partial void SettingsConflict(this ILogger logger, string used, string other, string setting);
 
-    [LoggerMessage(316, LogLevel.Error, "A listener rejected the new settings under '{Prefix}'.")]
+    [LoggerMessage(316, LogLevel.Error,
+        "A change listener threw an exception for the new settings under '{Prefix}': check their values.")]
     public static partial void SettingsRejected(this ILogger logger, string prefix, Exception exception);
 
     [LoggerMessage(320, LogLevel.Warning, "{Call} ignores the option {Option}. {Advice}")]

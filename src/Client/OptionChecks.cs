@@ -25,7 +25,9 @@ internal static class OptionChecks
         CheckDeadline(options.Deadline, nameof(options));
         CheckTimeToLive(options.TimeToLive, nameof(options));
         if (options.Condition is { Kind: > ConditionKind.Revision, Tag: null })
-            throw new ArgumentException("Make the condition with a method of Condition.", nameof(options));
+            throw new ArgumentException(
+                "The condition is not valid: create it with a method of Condition, such as Condition.ValueEquals.",
+                nameof(options));
         if (options.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
             throw new ArgumentException(
                 $"The idempotency key must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters.",

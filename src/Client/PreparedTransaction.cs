@@ -6,7 +6,8 @@ internal sealed class PreparedTransaction
     public const string Name = "transact";
 
     private const string NotKept =
-        "An earlier attempt has committed the transaction, and only the results of its changes were kept.";
+        "An earlier attempt has committed the transaction, and only the results of its changes were kept. Read the key "
+        + "again for its current value.";
 
     private readonly Transaction _given;
 

@@ -96,7 +96,9 @@ public sealed class TransactionDraft
 
     private void ThrowIfEnded()
     {
-        if (_hasEnded) throw new InvalidOperationException("The function has returned: this change would be lost.");
+        if (_hasEnded)
+            throw new InvalidOperationException(
+                "The transaction's function has returned, so this change would be lost: make all changes inside it.");
     }
 
     private void Add(BatchOperation change)

@@ -145,7 +145,8 @@ public sealed class Proposer(
         if (proposal.Step is LockStep.Release release) Withdraw(release.Execution);
         else if (_queue.Count >= Limits.ProposerQueue)
         {
-            Complete(proposal, new WriteResult.NotApplied("Too many operations are waiting for this key."), null);
+            const string Reason = "Too many operations are waiting for this key: send fewer at a time.";
+            Complete(proposal, new WriteResult.NotApplied(Reason), null);
             return;
         }
 
@@ -573,7 +574,8 @@ public sealed class Proposer(
 
     /// <summary>Cancels the waiting lock requests of an execution that has ended.</summary>
     private void Withdraw(SlotExecution execution) => EndTakers(
-        (_, wanted) => wanted.Execution == execution, taker => taker.Abandon("Its transaction has ended."));
+        (_, wanted) => wanted.Execution == execution,
+        taker => taker.Abandon("The transaction ended while it was waiting for the key."));
 
     /// <summary>
     /// Sends waiting lock requests back to find the key's present owner, if another proposer has passed the lock on.
@@ -592,7 +594,7 @@ public sealed class Proposer(
     /// </summary>
     private void YieldToOwner() => End(
         one => one.Change is { BypassesOwner: true },
-        one => one.WasSent ? new WriteResult.Unknown("Another node took the key over.") : Batch.AskOwner);
+        one => one.WasSent ? new WriteResult.Unknown("Another node took over the key meanwhile.") : Batch.AskOwner);
 
     private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)
     {

@@ -93,7 +93,8 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
             if (!_isHeadBehind) return _results;
             if (await FindHighestAsync() is { } failure) return ForAll(failure);
         }
-        return ForAll(new WriteResult.NotApplied($"Another program keeps writing the next keys of '{prefix}'."));
+        return ForAll(new WriteResult.NotApplied(
+            $"Another program keeps writing the next keys of '{prefix}': add keys to a sequence only by pushing."));
     }
 
     private Result<WriteResult>[] ForAll(Result<WriteResult> result)

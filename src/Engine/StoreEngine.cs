@@ -126,7 +126,8 @@ public sealed class StoreEngine(
         if (turn is not null)
         {
             if (!await turn.Task.WaitAsync(cancellation))
-                return new WriteResult.NotApplied("Too many large transactions are waiting at this node.");
+                return new WriteResult.NotApplied(
+                    "Too many large transactions are waiting at this node: send fewer at a time.");
             plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
             cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
         }

@@ -57,7 +57,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         using var span = ClientCalls.Trace();
         if (call.IdempotencyKey is { } given && !IdempotencyKeys.IsValid(given))
-            throw new ArgumentException("The idempotency key is not valid.", nameof(call));
+            throw new ArgumentException(
+                $"The idempotency key must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters.",
+                nameof(call));
         var request = new TransactionRequest(
             [.. call.If.Select(test => new KeyCondition(KeyOf(test.Key), test.Change!.ToChange().Condition))],
             [.. call.Then.Select(OperationOf)], [.. call.Else.Select(OperationOf)])

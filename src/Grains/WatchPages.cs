@@ -63,7 +63,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
         try
         {
             if (await ReadAsync(watch, ask, cancellationToken) is not { } events)
-                return new() { Unavailable = "It ended the watch." };
+                return new() { Unavailable = "The node ended the watch." };
             if (ask.SkipRenewals && events.Count > 0) session = _sessions.Keep(watch);
             return new()
             {

@@ -19,8 +19,8 @@ internal static partial class Log
     public static partial void StillWaiting(ILogger log, int seconds, string missing);
 
     [LoggerMessage(753, LogLevel.Warning,
-        "{Node} trusts whoever reaches {Address}: keep that port in a private network, like the silo's, or set"
-        + " CertificateFolder")]
+        "{Node} gives full access to anyone who can reach {Address}: keep that port in a private network, like the "
+        + "silo's, or set CertificateFolder")]
     public static partial void WithoutTls(ILogger log, NodeId node, string address);
 
     [LoggerMessage(754, LogLevel.Critical, "The replica of this silo has failed, and stores nothing more: {Reason}")]
@@ -39,7 +39,7 @@ internal static partial class Log
     public static partial void NotClosed(ILogger log, int seconds);
 
     [LoggerMessage(758, LogLevel.Warning,
-        "The host's ShutdownTimeout is over, and this replica stops although other silos may still need it")]
+        "The host's ShutdownTimeout has expired, and this replica stops although other silos may still need it")]
     public static partial void LeavesOthers(ILogger log);
 
     [LoggerMessage(759, LogLevel.Warning,

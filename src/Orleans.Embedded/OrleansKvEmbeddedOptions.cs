@@ -137,7 +137,7 @@ public sealed class OrleansKvEmbeddedOptions
             $"Nodes has {count} entries{(Leaving.Count > 0 ? " that are not in Leaving" : "")}: name 1 to "
             + $"{Limits.Voters} silos as host:port, usually three.",
         { Self: { } self, HttpPort: null } when !Entries.Contains(self) =>
-            $"Self is '{self}': use one of {string.Join(", ", Entries)}, or set HttpPort if it is no node.",
+            $"Self is '{self}': use one of {string.Join(", ", Entries)}, or set HttpPort if it is not a node.",
         { DataFolder: null, HttpPort: null } or { DataFolder: null, Self: not null } or { DataFolder: "" } =>
             "DataFolder is missing: name a folder on a disk that outlives the process. A silo without a replica has "
             + "neither DataFolder nor Self, and needs HttpPort.",
@@ -199,7 +199,7 @@ public sealed class OrleansKvEmbeddedOptions
             throw new StartException(
                 $"{(here.IsEmpty ? "none" : "several")} of {string.Join(", ", Entries)} are on this machine, "
                 + $"{machine.Name}: set Self to the entry of this silo"
-                + (here.IsEmpty ? ", or HttpPort if it is no node" : ", or leave out DataFolder if it is no node"));
+                + (here.IsEmpty ? ", or HttpPort" : ", or leave out DataFolder") + " if it is not a node");
         var address = nodes[self];
         if (HttpPort is not null && CertificateFolder is null && !Insecure
             && !IPAddress.IsLoopback(address.HttpListener.EndPoint.Address))

@@ -53,12 +53,15 @@ internal static partial class Log
         + " grain class was renamed or removed. Its events can be replayed within the retention.")]
     public static partial void SubscriptionGone(this ILogger logger, Guid subscription, StreamId stream);
 
-    [LoggerMessage(859, LogLevel.Error, "Deleted the {Count} oldest dead letters below {Prefix}, which is full.")]
+    [LoggerMessage(859, LogLevel.Error,
+        "Deleted the {Count} oldest dead letters below {Prefix}, which is full. Fix the failing subscribers, and "
+        + "resend or delete the other letters: docs/streams.md, Dead letters.")]
     public static partial void LettersDropped(this ILogger logger, int count, string prefix);
 
     [LoggerMessage(
         860, LogLevel.Warning,
-        "The implicit subscriber class {Type} is taken as removed, so stream events are no longer kept for it.")]
+        "The implicit subscriber class {Type} is taken as removed, so stream events are no longer kept for it. If it "
+        + "should exist, start a silo that has it: docs/streams.md, Absent subscribers.")]
     public static partial void SubscriberRemoved(this ILogger logger, GrainType type);
 
     [LoggerMessage(

@@ -250,8 +250,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             _heardAt = _time.GetTimestamp();
             if (Cache.HasStarted && head + 1 < Cache.End)
                 throw new OrleansException(
-                    $"It has been read up to position {Cache.End - 1}, but its head is at {head}. Set the key "
-                    + $"'{SequenceKeys.HeadOf(Store.Name)}' to the higher number.");
+                    $"The queue has been read up to position {Cache.End - 1}, but the store has {head} as its last "
+                    + $"position. Set the key '{SequenceKeys.HeadOf(Store.Name)}' to the higher number.");
             _head = Math.Max(_head, head);
         }
         if (Cache.HasStarted || _head == 0) return Cache.HasStarted;

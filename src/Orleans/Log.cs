@@ -15,7 +15,8 @@ internal static partial class Log
     [LoggerMessage(703, LogLevel.Warning, "Entries of dead silos remain in the grain directory. {Reason}")]
     public static partial void SweepFailed(this ILogger logger, string reason);
 
-    [LoggerMessage(704, LogLevel.Warning, "The silo stops without recording that it is {Status}. {Reason}")]
+    [LoggerMessage(704, LogLevel.Warning,
+        "The silo stops without recording that it is {Status}; the other silos will declare it dead. {Reason}")]
     public static partial void StopNotRecorded(this ILogger logger, SiloStatus status, string? reason);
 
     [LoggerMessage(705, LogLevel.Critical, "{Problem} {Advice}")]

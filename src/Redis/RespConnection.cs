@@ -150,7 +150,8 @@ internal sealed class RespConnection : IDisposable
             if (request.Refusal is { } refusal) throw refusal;
             call = new(_node, _session, CommandTable.Find(request.Arguments), request.Arguments);
             if (!_node.Admission.IsWithinRate(_session.Address))
-                throw CommandException.NotDone("There are too many requests from this address.");
+                throw CommandException.NotDone(
+                    "There are too many requests from this address: send fewer, or raise maxRequestsPerSecond.");
             call.Check(call.Command.Role == Role.None ? null : await _session.CallerAsync());
             _node.Clients.CountCommand();
             if (_session.Transaction.Take(call, request.Size) is { } reply)

@@ -28,7 +28,7 @@ internal sealed class NodeView(
                 replica = replica with
                 {
                     Ready = false,
-                    Problem = $"{replica.Node} waits until it is reached by {awaited}, whose DNS may be outdated",
+                    Problem = $"{replica.Node} is waiting for a connection from {awaited}, whose DNS may be outdated",
                     ProblemCode = ProblemCodes.NotReached,
                 };
             return replica with

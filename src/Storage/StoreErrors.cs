@@ -6,7 +6,8 @@ namespace OrleansKv.Storage;
 internal static class StoreErrors
 {
     private const string Lost =
-        "Treat this disk as lost: move the folder away, start with an empty one and replace its voter.";
+        "Treat this disk as lost: move the folder away, start with an empty one and run 'kv node replace' (in an "
+        + "embedded store, start once with ReplaceLostDisk).";
 
     /// <summary>
     /// Removes the advice to replace the disk from a message, for a recovery in which no other disk is left.
@@ -92,7 +93,7 @@ internal static class StoreErrors
         + "start the program version that wrote it.");
 
     public static StoreException ScrubRemoved(string path, Exception why) => new(
-        $"{path} was removed while it was read: leave it to the node.", why);
+        $"{path} was removed while the node was checking its disk: exclude the data folder from cleanups.", why);
 
     public static StoreException LogsNotCopied(string copies, Exception why) => new(
         $"The write-ahead logs are damaged, and could not be copied to {copies} to be read ({OneLine(why.Message)}): "
@@ -107,7 +108,8 @@ internal static class StoreErrors
 
     public static StoreException FilesMissing(string folder, string what) => Lasting(
         $"{what} in {folder} was deleted or cut short while the node ran. Put it back and start the node again; "
-        + "otherwise move the folder away, start with an empty one and replace its voter.");
+        + "otherwise move the folder away, start with an empty one and run 'kv node replace' (in an embedded store, "
+        + "start once with ReplaceLostDisk).");
 
     public static StoreException MarkRewritten(string folder, string file) => new(
         $"{file} in {folder} was deleted or replaced while the node ran. It was written again, and "
@@ -143,7 +145,7 @@ internal static class StoreErrors
         var parts = text.Split(": ");
         // No data is lost if the file exists now, because the folder was put back, or was yet to be written.
         return parts.Any(File.Exists) || parts.Any(IsWriting)
-            ? new($"{folder} was away for a moment ({OneLine(text)}): start the node again.", e)
+            ? new($"{folder} was briefly missing ({OneLine(text)}): start the node again.", e)
             : Damaged(folder, text, e);
     }
 

@@ -149,7 +149,7 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     [Theory]
     [InlineData("state", true, "created  state\n")]
     [InlineData("_chunks/", true, "created  state\n")]
-    [InlineData("state", false, "refused  state: The backup lacks chunks of this state.\n")]
+    [InlineData("state", false, "refused  state: The backup lacks parts of this grain state: use another backup.\n")]
     public async Task A_large_state_comes_back_whole_in_a_new_generation(string lost, bool isSaved, string printed)
     {
         using var shop = new HttpKeyValueClient(new() { Nodes = { _cluster.Url }, Application = "shop" });

@@ -23,7 +23,8 @@ public sealed class CommitMonitorTests
         _watch.Report();
         _watch.Report();
         Assert.Equal(
-            "Warning: A has a slow disk: in the last second 3 commits took longer than 100 ms, the longest 350 ms",
+            "Warning: A has a slow disk: in the last second 3 commits took longer than 100 ms, the longest 350 ms. "
+            + "Find out what else uses the disk",
             Assert.Single(_log.Lines));
 
         Commit(200);

@@ -88,7 +88,7 @@ public sealed class FixtureTests
     public async Task Messages_of_the_first_release_are_refused_by_their_version()
     {
         var hello = Assert.Throws<CodecException>(() => Hello.Decode(Read("sqlite-2", "hello.bin")));
-        Assert.StartsWith("Hello version 1 is unknown", hello.Message, StringComparison.Ordinal);
+        Assert.StartsWith("The other node uses protocol version 1,", hello.Message, StringComparison.Ordinal);
         var reader = new FrameReader(default, _ => { }, (long _, ref ByteReader _) => { });
         var frame = await Assert.ThrowsAsync<CodecException>(
             () => reader.RunAsync(Pipe(Read("sqlite-2", "requests.bin")), CancellationToken.None));

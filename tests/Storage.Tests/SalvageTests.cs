@@ -110,7 +110,7 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
                     Assert.True(Encoding.UTF8.GetString(entry.Value!.Bytes.Span) == Text(key, entry.Revision), what);
                 read += found.Keys.Count(live.ContainsKey);
                 var isAll = live.All(pair => found.GetValueOrDefault(pair.Key)?.Revision == pair.Value);
-                Assert.DoesNotContain("replace its voter", salvage.Loss ?? "", StringComparison.Ordinal);
+                Assert.DoesNotContain("kv node replace", salvage.Loss ?? "", StringComparison.Ordinal);
                 if (!isAll && salvage.Loss is null && salvage.Unreadable == 0) silent++;
             }
             catch (StoreException e)

@@ -130,7 +130,7 @@ public sealed class ScrubTests : IDisposable
     }
 
     [Theory]
-    [InlineData("register", "registers, and should have")]
+    [InlineData("register", "keys, and should have")]
     [InlineData("change", "do not match")]
     [InlineData("another change", "do not match")]
     [InlineData("another record", "has the record of key-00008")]

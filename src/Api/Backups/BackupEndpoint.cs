@@ -125,7 +125,9 @@ internal sealed class BackupEndpoint(StoreEngine engine)
             var entries = items.OfType<BackupItem.Entry>().ToList();
             return items[^1] is BackupItem.End end && end.Totals.Keys == entries.Count(entry => !entry.IsDeleted)
                 ? entries
-                : Problems.BadRequest("The stream does not end with the number of its records.");
+                : Problems.BadRequest(
+                    "The body is incomplete: it must end with a record that has the number of its keys. "
+                    + "Use 'kv restore' to send a backup.");
         }
         catch (FormatException e)
         {

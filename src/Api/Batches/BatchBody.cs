@@ -48,7 +48,7 @@ internal sealed record BatchBody(string Noun, string[] Names, string Shape)
         // The ids of a body that is not parsed cannot be looked up, so the refusal must not speak for all attempts.
         Problem Qualified(Problem refusal) => refusal.Status == StatusCodes.Status413PayloadTooLarge
             && context.Request.Headers.ContainsKey(IdempotencyHeaders.AgeHeader)
-                ? refusal with { Detail = $"{refusal.Detail} An earlier attempt may have been, under higher limits." }
+                ? refusal with { Detail = $"{refusal.Detail} An earlier attempt may have run under higher limits." }
                 : refusal;
     }
 

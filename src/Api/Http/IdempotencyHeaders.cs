@@ -64,7 +64,8 @@ internal static class IdempotencyHeaders
         [] => UnixTime.None,
         [{ } text] when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var time)
             && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() => new UnixTime(time),
-        _ => Problems.BadRequest($"The {ReceivedHeader} must be that of the answer to the first attempt, given once."),
+        _ => Problems.BadRequest(
+            $"The {ReceivedHeader} must be given once: copy it from the answer to the first attempt."),
     };
 
     private static Problem Malformed() => Problems.BadRequest(

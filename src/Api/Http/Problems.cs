@@ -83,7 +83,8 @@ internal static class Problems
     /// </summary>
     public static Problem NotKept() => new(
         StatusCodes.Status410Gone, "not-kept", "The result of the get was not kept",
-        "An earlier attempt has committed the transaction, and only the results of its changes were kept.");
+        "An earlier attempt has committed the transaction, and only the results of its changes were kept. Read the key "
+        + "again for its current value.");
 
     /// <summary>Explains why a history has no value at this revision.</summary>
     public static Problem NoValueAt(Key key, long revision, KeyHistory history)
@@ -146,7 +147,7 @@ internal static class Problems
 
     public static Problem TooManyRequests() => new(
         StatusCodes.Status429TooManyRequests, "too-many-requests", "Too many requests from this address",
-        "The request was not carried out.")
+        "The request was not carried out. Send fewer requests, or raise the limit maxRequestsPerSecond.")
     { IsTransient = true };
 
     public static Problem Overloaded() => Of(new Refusal.Overloaded());

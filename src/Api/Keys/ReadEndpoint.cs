@@ -28,7 +28,9 @@ internal sealed class ReadEndpoint(StoreEngine engine)
         if (isLocal && revision.Value != 0)
             return Problems.BadRequest("'rev' is not supported with consistency=local: a history needs a majority.");
         if (consistency.Value == Consistency.Settled && revision.Value != 0)
-            return Problems.BadRequest("'rev' is not supported with consistency=settled: settle the key first.");
+            return Problems.BadRequest(
+                "'rev' is not supported with consistency=settled: send the settled read without 'rev', and then read "
+                + "the revision.");
 
         var context = request.Context;
         ReadResult result;

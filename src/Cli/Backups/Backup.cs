@@ -72,7 +72,7 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
     {
         if (copy.NoSnapshot is { } why)
             terminal.Error.WriteLine(
-                $"This backup is not a snapshot ({why.TrimEnd('.')}): each key was read at a moment of its own.");
+                $"This backup is not a snapshot ({why.TrimEnd('.')}): each key was read at a different time.");
         var where = Devices.IsStandardOutput(options.File) ? "" : $" to {options.File}";
         if (options.Json)
             Print.Json(terminal.Out, json =>

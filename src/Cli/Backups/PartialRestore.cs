@@ -188,7 +188,7 @@ internal sealed class PartialRestore(
             left.Remove(generation);
         }
         foreach (var state in left.Values.SelectMany(same => same))
-            Note(state.Entry.Key, Fate.Refused, "The backup lacks chunks of this state.");
+            Note(state.Entry.Key, Fate.Refused, "The backup lacks parts of this grain state: use another backup.");
 
         static StateHead HeadOf(Difference state) => LargeStateRestore.HeadOf(state.Entry.Value)!;
     }
@@ -197,7 +197,7 @@ internal sealed class PartialRestore(
     {
         var why = !Key.TryCreate(line.Key, out _, out var error) ? error.Message()
             : line.Entry.Value.ContentType == StateHead.MediaType && StateHead.Of(line.Entry.Value) is null
-                ? "This large state has an unknown format."
+                ? "This large grain state has an unknown format: it was changed, or written by a newer OrleansKv."
                 : null;
         if (why is not null) Note(line.Key, Fate.Refused, why);
         return why is null;

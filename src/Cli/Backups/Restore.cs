@@ -488,7 +488,8 @@ internal sealed class Restore(
             terminal.Error.WriteLine($"{_restoredAgain:N0} of them had been deleted since the interrupted run.");
         if (_transient > 0)
             terminal.Error.WriteLine(
-                $"{_transient:N0} below '{Applications.Transient}' in applications describe silos and were left out.");
+                $"{_transient:N0} below '{Applications.Transient}' in applications describe the silos that were "
+                + "running, and were left out.");
         if (done.Expired > 0) terminal.Error.WriteLine($"{done.Expired:N0} had expired and were left out.");
         if (done.Existing - done.ExistingInApplications is > 0 and var ordinary)
             terminal.Error.WriteLine($"{ordinary:N0} had been written meanwhile and were left alone.");

@@ -51,6 +51,7 @@ internal sealed record ClusterIdentity(string Id, long ClearEpoch)
         var within = client.Access.Application is { } name ? $"/{name}" : "";
         return statuses.Count > 0
             ? new(statuses[0].ClusterId + within, statuses.Max(status => status.ClearEpoch))
-            : throw new CliException(ExitCode.Unavailable, "No server knows its cluster yet: wait until one is ready.");
+            : throw new CliException(
+                ExitCode.Unavailable, "No server has joined a cluster yet: wait until one is ready.");
     }
 }

@@ -42,7 +42,7 @@ internal static class CertificateMaker
         var issued = Sign(issuer, owner, hosts, now, days);
         var chain = CertificateChain.Of(issued, [], authority.Bundle, now);
         return chain.Problem is { } problem
-            ? throw Unusable($"that of {string.Join(", ", NamesIn(issued))} would be refused: {problem}")
+            ? throw Unusable($"the certificate of {string.Join(", ", NamesIn(issued))} would be refused: {problem}")
             : new(issued, [.. chain.Intermediates]);
 
         IOException Unusable(string why) => new($"'{issuer.Subject}' in ca.crt cannot issue certificates: {why}.");

@@ -81,7 +81,8 @@ internal static class BackupCommands
             var named = NameInCluster(saved, parsed.GetValue(rename));
             var part = some.Read(parsed, parsed.GetValue(dryRun));
             if (part is not null && parsed.GetValue(margin) > 0)
-                throw CliException.Usage("--margin is for a whole restore: omit it, or --key and --prefix.");
+                throw CliException.Usage(
+                    "--margin is for a whole restore, and cannot be combined with --key or --prefix.");
             using var reader =
                 await BackupInput.OpenAsync(terminal, parsed.GetRequiredValue(file), "restore", cancellation);
             var contents = BackupContents.Verify(reader, saved, part, terminal.Time.GetUtcNow(), cancellation);

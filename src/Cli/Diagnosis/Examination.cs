@@ -102,7 +102,7 @@ internal sealed partial class Examination(
     private IEnumerable<Finding> Voters()
     {
         if (Newest?.ChangeText() is { } change)
-            yield return new($"{change}.", "Stop no node until it has ended. 'kv node cancel' cancels it.");
+            yield return new($"{change}.", "Stop no node until the change has ended. 'kv node cancel' cancels it.");
         else if (Newest?.Voters is { } voters && StatusVoters.EvenWarning(voters.Count) is { } even)
             yield return new(even, "'kv node add' and 'kv node remove' change the number.");
     }

@@ -61,7 +61,8 @@ internal sealed class ReplicaVerification(Terminal terminal, Connection connecti
     {
         foreach (var found in result.Found)
             terminal.Out.WriteLine(found.Nodes.Count == 0
-                ? $"{Name(found.Key)} differs, and no majority holds the same entry."
+                ? $"{Name(found.Key)} differs, and no majority holds the same entry. Read the key, decide which value "
+                    + "is right, and write it again."
                 : $"{Name(found.Key)} had a wrong entry on {string.Join(" and ", found.Nodes)}.");
         var time = (result.Ended - result.Began)!.Value.TotalSeconds;
         var differences = result.Different == 0

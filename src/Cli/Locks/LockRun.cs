@@ -37,7 +37,8 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
             ExitCode.ConditionFailed,
             await client.GetLeaderAsync(name, cancellation) is { } other
                 ? $"The lock '{name}' is held by {other.Value}."
-                : $"The lock '{name}' was held or had waiters.");
+                : $"The lock '{name}' was not acquired: it was held, or others were waiting for it. Try again, or "
+                    + "raise --wait.");
     }
 
     private async Task<int> RunAsync(
@@ -59,8 +60,8 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     }
 
     /// <summary>
-    /// Waits until the command exits or the lock is lost. Meanwhile the guard is told of the command's orphans, which
-    /// it could not find once kv has been killed.
+    /// Waits until the command exits or the lock is lost. Meanwhile, reports the command's orphans to the guard, which
+    /// could not find them after kv has been killed.
     /// </summary>
     private async Task WaitForExitAsync(Task exit, LockGuard guard, CancellationToken lost)
     {
@@ -81,7 +82,7 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
     /// Asks the remaining processes of an interrupted command to stop, and waits for them. They may take any time,
     /// because the lock is still being renewed.
     /// </summary>
-    /// <param name="quietTime">The time after which the user is told what kv is waiting for.</param>
+    /// <param name="quietTime">How long to wait before printing which processes are still running.</param>
     /// <returns>False if the lock was lost first.</returns>
     private async Task<bool> WaitForLeftoversAsync(LockGuard guard, TimeSpan quietTime, CancellationToken lost)
     {

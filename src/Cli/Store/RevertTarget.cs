@@ -19,7 +19,9 @@ internal abstract record RevertTarget
         _ when Reverts.LastDifferent(history) is { } previous => new Kept(previous),
         { Cut: HistoryCut.None, Revisions: [{ Kind: RevisionKind.Put }, ..] } => isCovered
             ? new NotCreated()
-            : new Unknown("It has had no other value, and no history policy would keep this one: use 'kv del'."),
+            : new Unknown(
+                "It has had no other value, so a revert would delete it, and no history policy would keep this value. "
+                + "To delete it anyway, use 'kv del'."),
         _ => new Unknown(history.Cut.Detail()),
     };
 

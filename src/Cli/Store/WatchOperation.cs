@@ -78,7 +78,8 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
                 _reasons.Clear();
                 break;
             case WatchStep.Restarted { TokenRejected: true }:
-                _printer.Note("the last position is no longer known to the cluster: everything that exists follows");
+                _printer.Note(
+                    "the watch cannot resume from its last position, and starts over: everything that exists follows");
                 break;
             case WatchStep.Left(var server, var reason):
                 _printer.Note($"leaving {server.Name}: {reason}");
@@ -98,7 +99,7 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
         _reasons[server.Name] = reason;
         if (_everOpened && !_reportedLoss)
         {
-            _printer.Note($"{server.Name} is lost ({NodeMessage.WithoutName(server.Name, reason)})");
+            _printer.Note($"the connection to {server.Name} is lost ({NodeMessage.WithoutName(server.Name, reason)})");
             _reportedLoss = true;
         }
         var triedAll = _reasons.Count >= client.ServersOf(servers).Count;

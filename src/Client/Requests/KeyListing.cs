@@ -8,7 +8,7 @@ namespace OrleansKv.Client;
 internal static class KeyListing
 {
     public const string NoRanges =
-        "The node runs an older program, which lists keys by prefix only: upgrade it to use bounds, reverse order, "
+        "The node runs an older version, which lists keys by prefix only: upgrade it to use bounds, reverse order, "
         + "count and take.";
 
     public static KvRequest Page(ListQuery query, bool values = false) => new(

@@ -10,5 +10,5 @@ namespace OrleansKv;
 internal sealed record FenceReport(long Counter, long Epoch, IdHorizon Horizon)
 {
     public WriteResult.NotApplied ToResult() =>
-        new("Its key was cleared or taken over by another node while it waited.") { Fenced = this };
+        new("The key was cleared, or taken over by another node, while the change was waiting.") { Fenced = this };
 }

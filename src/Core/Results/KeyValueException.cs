@@ -21,7 +21,7 @@ public sealed class ConditionFailedException : KeyValueException
     public ConditionFailedException(string key, long? revision)
         : base(revision is null
             ? $"The condition on {key} failed: the key has no value."
-            : $"The key {key} is at revision {revision}.")
+            : $"The condition on {key} failed: the key is at revision {revision}.")
     {
         Data[nameof(Key)] = key;
         Data[nameof(Revision)] = revision;
@@ -55,7 +55,8 @@ public sealed class InsufficientStorageException(string reason)
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException(
-        $"The change may have taken effect, or may still (for a key, Consistency.Settled finds out): {reason}")
+        "The change may have taken effect, or may take effect later (for a key, read it with Consistency.Settled to "
+        + $"find out): {reason}")
 {
     /// <summary>
     /// Whether the store may have forgotten the change's id, so that a retry could apply the change twice. If so, read
@@ -76,7 +77,9 @@ public sealed class StoreUnavailableException(string reason)
 /// The idempotency key was used before, for a different request on this key; nothing was changed.
 /// </summary>
 public sealed class IdempotencyMismatchException(string key)
-    : KeyValueException($"An earlier, different change of {key} had the same idempotency key.");
+    : KeyValueException(
+        $"An earlier, different change of {key} had the same idempotency key. Use a new idempotency key for each "
+        + "distinct change.");
 
 /// <summary>The key does not hold an integer, or the sum does not fit in 64 bits; nothing was changed.</summary>
 public sealed class IncrementRefusedException(string reason) : KeyValueException(reason);

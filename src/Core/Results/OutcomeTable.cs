@@ -9,9 +9,10 @@ namespace OrleansKv;
 internal static class OutcomeTable
 {
     /// <summary>Why a transaction was not applied if it lost to other transactions until its deadline.</summary>
-    internal const string Contended = "Other transactions on these keys kept coming first.";
+    internal const string Contended = "Too many concurrent transactions on these keys: run fewer at a time.";
 
     /// <summary>Why a change or a transaction was not applied if it waited for a lock until its deadline.</summary>
+    /// <remarks>Nodes recognize this text in each other's answers, so it must not change.</remarks>
     internal const string LockedTooLong = "Transactions kept the key locked for too long.";
 
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
@@ -20,7 +21,7 @@ internal static class OutcomeTable
 
     /// <summary>What to do after a clear with an unknown outcome, which no idempotency key covers.</summary>
     public const string ClearAdvice =
-        " It takes effect within seconds once a majority is up, or never. Send it again to be certain.";
+        " The clear takes effect within seconds once a majority is up, or never. Send it again to be certain.";
 
     /// <summary>
     /// The unknown outcome that a retry gets if the key no longer remembers whether an earlier attempt was applied.
@@ -66,7 +67,8 @@ internal static class OutcomeTable
     private static readonly OutcomeInfo OfMismatch = new(
         Wire: 3, Grain: 2, Status: 422, "idempotency-mismatch", Carries.Nothing,
         "The Idempotency-Key was used before",
-        _ => "An earlier, different request for this key had the same Idempotency-Key; nothing was changed.",
+        _ => "An earlier, different request for this key had the same Idempotency-Key; nothing was changed. "
+            + "Use a new Idempotency-Key for each distinct change.",
         _ => new IdempotencyMismatch(),
         (_, key) => new IdempotencyMismatchException(key));
 

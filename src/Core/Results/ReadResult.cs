@@ -4,7 +4,8 @@ namespace OrleansKv;
 public abstract record ReadResult
 {
     /// <summary>The result of a get for whose value the node has no memory at present.</summary>
-    internal static readonly ReadResult Overloaded = new Unavailable("Too many large values are being read.");
+    internal static readonly ReadResult Overloaded =
+        new Unavailable("Too many large values are being read: read fewer at a time.");
 
     private ReadResult()
     {

@@ -11,13 +11,17 @@ public abstract record Refusal(string Message)
         : Refusal("The token does not exist, or was revoked; the request was not carried out.");
 
     public sealed record TokensUnknown()
-        : Refusal("No majority of the nodes answers; the request was not carried out.");
+        : Refusal(
+            "No majority of the nodes answers, so the token cannot be checked; the request was not carried out. Check "
+            + "the other nodes and the network.");
 
     public sealed record Forbidden(Need Need, Grant Grant)
         : Refusal($"This needs {Need}; this token allows: {Grant}. Nothing was carried out.");
 
     public sealed record NoTokens()
-        : Refusal("The cluster has no \"tls\", and tokens are sent over TLS only. Everything is allowed.");
+        : Refusal(
+            "The cluster has no \"tls\", and tokens are sent over TLS only. Every client has full access: to use "
+            + "tokens, set up TLS.");
 
     public sealed record TokenExists(string Name) : Refusal(
         $"There is a token '{Name}', or one with the same secret: revoke it first, or choose another name.");
@@ -52,7 +56,7 @@ public abstract record Refusal(string Message)
         + "split it. Nothing was changed.");
 
     public sealed record Overloaded()
-        : Refusal("The node is at its memory or request limit; the request was not carried out.");
+        : Refusal("The node is at its memory or request limit; the request was not carried out. Send fewer at a time.");
 
     public sealed record AnswerTooLong()
         : Refusal("The preceding values fill the response: read this key separately, or in another batch.");

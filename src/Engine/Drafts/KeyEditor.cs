@@ -30,7 +30,7 @@ public sealed class KeyEditor(StoreEngine engine)
         new WriteResult.NotApplied("Too many concurrent changes of this key.");
 
     private static readonly WriteResult BesideUnknown =
-        new WriteResult.NotApplied("The outcome of another command on the key is unknown.");
+        new WriteResult.NotApplied("It was grouped with another command on the key, whose outcome is unknown.");
 
     /// <summary>The waiting edits, by the stored key.</summary>
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);

@@ -76,7 +76,7 @@ public static class Histories
         // The caller probably meant a wildcard. Reporting success would suggest that a secret is gone, and expanding
         // the star would widen a purge that cannot be undone.
         if (prefix.EndsWith('*') && cursor is null && page is { Keys: [], Cursor: null })
-            return new Refusal.Invalid($"No key begins with '{prefix}': here '*' is no wildcard, so leave it out.");
+            return new Refusal.Invalid($"No key begins with '{prefix}': here '*' is not a wildcard, so leave it out.");
         var action = "purge the histories of" + AuditLog.Describe(caller, "prefix", prefix);
         engine.Audit.Record(caller, action, comesInRuns: cursor is not null);
         var store = engine.Store.Histories!;

@@ -9,7 +9,7 @@ public static class Listings
 {
     private const string NoFloor =
         "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "
-        + "still reading their keys after a start or a clear.";
+        + "still reading their keys after a start or a clear. Try again later.";
 
     /// <summary>
     /// Lists one page of keys with their values, and reserves memory for sending them. It ends early when it is large

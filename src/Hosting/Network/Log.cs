@@ -43,7 +43,9 @@ internal static partial class Log
     [LoggerMessage(148, LogLevel.Error, "The automatic backup of {Node} failed, and will be retried: {Reason}")]
     public static partial void BackupFailed(ILogger log, NodeId node, string reason);
 
-    [LoggerMessage(149, LogLevel.Warning, "The backup {File} is not of one instant: it was read key by key")]
+    [LoggerMessage(149, LogLevel.Warning,
+        "The backup {File} is usable, but is not a snapshot: its keys were read at different times. See "
+        + "docs/backup.md, One instant")]
     public static partial void NoSnapshot(ILogger log, string file);
 
     [LoggerMessage(139, LogLevel.Warning, "The backup {File} was deleted or damaged, and will be replaced")]

@@ -39,6 +39,6 @@ internal sealed class SetupChecks(
         // Only log this case: another database loses no data, and overriding a provider is the only way to opt out of
         // one that UseOrleansKv adds.
         else if (role.IsChosen)
-            logger.Warned(problem, "Both were registered, and the later one has won.");
+            logger.Warned(problem, "Both were registered, and the later one is used: remove the unwanted one.");
     }
 }

@@ -148,7 +148,8 @@ internal sealed class KeyValueGrainStorage(
             if (result is WriteResult.Unknown unknown)
                 throw new OrleansException($"The {row} could not be loaded. Try again. {unknown.Reason}");
             if (attempt == LoadAttempts)
-                throw new OrleansException($"The {row} could not be loaded, because another writer keeps changing it.");
+                throw new OrleansException(
+                    $"The {row} could not be loaded, because another writer keeps changing it. Try again.");
             await Task.Delay(LoadPause * (1 << (attempt - 1)), RealTime.Clock, cancellation);
             stored = await FindAsync<T>(row, cancellation);
         }

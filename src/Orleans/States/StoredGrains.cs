@@ -64,7 +64,9 @@ internal sealed class StoredGrains(ProviderStore store, KeyValueGrainStorage sto
         var prefix = ProviderKeys.StatesOf(type, storage.KeySpace);
         return string.IsNullOrEmpty(cursor) || cursor.StartsWith(prefix, StringComparison.Ordinal)
             ? new(prefix, null, limit) { From = string.IsNullOrEmpty(cursor) ? null : cursor }
-            : throw new ArgumentException($"This is not a cursor of a list of the type {type}.", nameof(cursor));
+            : throw new ArgumentException(
+                $"The cursor is not from a list of the grain type {type}: pass that of the previous page, or null.",
+                nameof(cursor));
     }
 
     /// <param name="name">The escaped state name to match; null matches any state.</param>

@@ -50,7 +50,8 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
 
     public static CommandException NoSuchKey => new("ERR no such key");
 
-    public static CommandException Overloaded => NotDone("The node is at its memory or request limit.");
+    public static CommandException Overloaded =>
+        NotDone("The node is at its memory or request limit. Send fewer commands at a time.");
 
     public static bool IsOverloaded(RespReply reply) =>
         reply.ErrorKind == ErrorKind.TryAgain && reply.Bytes.Span.SequenceEqual(OverloadedReply.Bytes.Span);

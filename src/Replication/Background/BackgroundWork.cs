@@ -149,8 +149,8 @@ internal sealed class BackgroundWork
         _rows.RunAsync(Loops, _stop),
         LoopAsync("expiring keys", _expirer.RunAsync),
         Scrubber is null ? Task.CompletedTask : LoopAsync("scrubbing its disk", Scrubber.RunAsync),
-        LoopAsync("emptying transaction slots", new SlotCleaner(_replica, _slots, _cluster).RunAsync),
-        LoopAsync("settling the control keys", _settler.RunAsync),
+        LoopAsync("cleaning up after transactions", new SlotCleaner(_replica, _slots, _cluster).RunAsync),
+        LoopAsync("settling interrupted changes of the cluster's settings", _settler.RunAsync),
         _files is null ? Task.CompletedTask : LoopAsync("checking its files", _files.RunAsync),
         LoopAsync(
             "finding runs of deleted keys",

@@ -23,7 +23,7 @@ internal sealed class Handover(
     /// <summary>How often a page of differing keys is tried before the handover starts over.</summary>
     private const int TriesOfPage = 3;
 
-    private const string RepairFailed = "a key could not be written to both majorities";
+    private const string RepairFailed = "a key could not be written to a majority of both the old and the new voters";
 
     private readonly Quorum _quorum = joint.ToQuorum();
     private Floor? _seal;
@@ -65,7 +65,7 @@ internal sealed class Handover(
         // The seal passes the old voters' promises on to the new voters, which could otherwise accept an unfinished
         // write that a later one has superseded (rule R74).
         if ((_seal ??= await SurveyAsync()) is not { } seal)
-            return $"no majority of {joint.Current} has counted its rows and answered";
+            return $"no majority of {joint.Current} has counted its keys and answered";
         var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
         return await (_disputed is null ? CompareAsync(request) : ProveEachAsync(request));
     }

@@ -171,7 +171,7 @@ internal sealed class ReplicaComparison(
         var request = new PeerRequest.Copies([.. keys.Select(key => key.Key)]);
         var answers = await AskAllAsync<PeerReply.Copies>(request, cancellation);
         if (answers.Any(answer => answer.Held.Count != keys.Length))
-            throw new IOException("a replica answered for other keys than it was asked");
+            throw new IOException("a replica answered for different keys than were requested");
         await PaceAsync(answers[0].Held.Sum(copy => copy.Bytes), cancellation);
         var open = new List<KeyComparison>();
         for (var i = 0; i < keys.Length; i++)

@@ -83,9 +83,10 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
         while (!cancellation.IsCancellationRequested)
         {
             if (!scrub.Step(out var read)) return null;
-            if (store.IsShortOfSpace) return "the disk is nearly full, and the files that a scrub holds are in the way";
+            if (store.IsShortOfSpace)
+                return "the disk is nearly full, and a scrub keeps old files from being deleted: free some space";
             await cluster.Clock.PauseAsync((int)(read * 1000 / rate), cancellation);
         }
-        return "the node stops";
+        return "the node is stopping";
     }
 }

@@ -108,7 +108,7 @@ internal sealed class Verifier(
         catch (Exception e)
         {
             // The comparison must end, or no other could begin.
-            problem = "an unexpected error occurred";
+            problem = "an unexpected error occurred: see the node's log";
             if (!stop.IsCancellationRequested) cluster.ReportFailure("comparing the replicas", e);
         }
         if (stop.IsCancellationRequested) problem = $"{cluster.Self} stopped";

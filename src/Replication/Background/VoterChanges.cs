@@ -51,7 +51,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (next is null) return result;
         var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, cluster.Self);
         var problem = await InviteAsync(mine, next) ?? await DecideAsync(mine, next, isAlone);
-        if (problem is null && !next.IsJoint) problem = "The unfinished change before it was canceled: try again.";
+        if (problem is null && !next.IsJoint)
+            problem = "An earlier, unfinished change had to be canceled first: try again.";
         return result with { Refusal = problem, MayPass = problem is not null };
     }
 
@@ -82,12 +83,15 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     private async Task<VoterChangeResult> AskVoterAsync(VoterChange? change)
     {
         var self = cluster.Self;
-        if (voters.Known is not { } known) return new(default, false, $"{self} belongs to no cluster yet.", true);
-        if (cluster.Node.IsOutside) return new(known.Target, false, $"{self} is no voter: ask one of {known.Target}.");
+        if (voters.Known is not { } known)
+            return new(default, false, $"{self} belongs to no cluster yet: start all nodes, and try again.", true);
+        if (cluster.Node.IsOutside)
+            return new(known.Target, false, $"{self} is not a voter: ask one of {known.Target}.");
         if (links.All.FirstOrDefault(link => link.IsVoting) is { } voter
             && await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
-        return new(known.Target, false, $"{self} has no vote, and no voter answers.", MayPass: true);
+        return new(
+            known.Target, false, $"{self} has no vote, and no voter answers: start the other nodes.", MayPass: true);
     }
 
     /// <summary>
@@ -131,11 +135,11 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next, bool isAlone)
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)
-            return $"An older program has begun this change, so {outdated} must be up and upgraded first.";
+            return $"An older version began this change, so {outdated} must be up and upgraded first.";
         var chosen = await succession.DecideAsync(mine, next, isAlone) ?? voters.Known;
         if (next.Equals(chosen)) return null;
         return mine.Equals(chosen)
-            ? $"No majority of {mine.Current} answered in time. That may still take effect: try again."
+            ? $"No majority of {mine.Current} answered in time. The change may still take effect: try again."
             : ChangedMeanwhile;
     }
 }

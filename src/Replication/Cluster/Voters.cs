@@ -330,9 +330,11 @@ internal sealed class Voters : ILocalIdentity, INodeState
         var isAboutThisDisk = seen.Node == _options.Node && seen.Disk == mine.DiskId;
         if (!isAboutThisDisk) return;
         if (mine.Starts.Contradicts(seen) is not { } reason) return;
-        var loss = $"its disk went backward: {peer} remembers that {reason}. The data folder was restored from an"
-            + " older copy, was copied, or has lost its newest changes. Stop the node, move the folder away, start it"
-            + " with an empty one and replace its voter";
+        var replace = _options.Advice?.Replace ?? $"kv node replace {_options.Node}";
+        var loss =
+            $"its disk went backward: {peer} remembers that {reason}. The data folder was restored from an older copy, "
+            + "was copied, or has lost its newest changes. Stop the node, move the folder away, start it with an empty "
+            + $"one and replace the disk: {replace}";
         LoseVote(loss);
         _ = StoreLossAsync(loss);
     }

@@ -56,13 +56,15 @@ internal static partial class Log
     public static partial void LinkFailed(
         ILogger log, Exception error, NodeId node, NodeId peer, string address);
 
-    [LoggerMessage(15, LogLevel.Error, "A request to {Peer} was dropped: it could not be encoded")]
+    [LoggerMessage(15, LogLevel.Error,
+        "A request to {Peer} was dropped: it could not be encoded. Please report this bug")]
     public static partial void RequestDropped(ILogger log, Exception error, NodeId peer);
 
-    [LoggerMessage(16, LogLevel.Error, "A reply from {Peer} was dropped: handling it failed")]
+    [LoggerMessage(16, LogLevel.Error, "A reply from {Peer} was dropped: handling it failed. Please report this bug")]
     public static partial void ReplyDropped(ILogger log, Exception error, NodeId peer);
 
-    [LoggerMessage(17, LogLevel.Error, "A reply to a peer was dropped: it could not be encoded")]
+    [LoggerMessage(17, LogLevel.Error,
+        "A reply to a peer was dropped: it could not be encoded. Please report this bug")]
     public static partial void OwnReplyDropped(ILogger log, Exception error);
 
     [LoggerMessage(21, LogLevel.Warning,
@@ -78,7 +80,7 @@ internal static partial class Log
 
     [LoggerMessage(33, LogLevel.Warning,
         "{Node} has a slow disk: in the last second {Count} commits took longer than {Limit} ms, the longest"
-        + " {Longest} ms")]
+        + " {Longest} ms. Find out what else uses the disk")]
     public static partial void CommitsSlow(ILogger log, NodeId node, int count, long limit, long longest);
 
     [LoggerMessage(34, LogLevel.Warning,

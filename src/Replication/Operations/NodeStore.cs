@@ -17,7 +17,8 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class NodeStore : INodeStore
 {
-    private static readonly ReadResult DiskFailed = new ReadResult.Unavailable("The disk of this node cannot be read.");
+    private static readonly ReadResult DiskFailed =
+        new ReadResult.Unavailable("The disk of this node cannot be read: use another node, and see this node's log.");
 
     private readonly ClusterContext _cluster;
     private readonly Replica _replica;

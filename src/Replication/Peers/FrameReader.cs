@@ -86,7 +86,7 @@ internal sealed class FrameReader(
         // count (rules R34 and R45).
         if (theirs != identity && theirs.ClusterId == identity.ClusterId) throw FrameIdentity.Changed();
         if (theirs != identity)
-            throw new CodecException($"A frame is of cluster {theirs}; this node is in cluster {identity}.");
+            throw new CodecException($"The other node is in cluster {theirs}; this node is in cluster {identity}.");
         onFrame(FrameStamp.Read(ref reader));
         while (reader.Remaining > 0)
         {

@@ -71,7 +71,7 @@ public sealed record Hello(
         var from = new ByteReader(bytes[..^4]);
         var version = from.Byte();
         if (version != Version)
-            throw new CodecException($"Hello version {version} is unknown; this is {Version}.");
+            throw new CodecException($"The other node uses protocol version {version}, and this one uses {Version}.");
         var hello = new Hello(
             from.Node(), from.Guid(), from.Text(LongestNames), from.Flag(),
             from.Flag() ? ConfigurationCodec.Read(ref from) : null, from.Guid())

@@ -111,7 +111,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
             ($"the TLS connection failed: {TlsFailure.Explain(tls).TrimEnd('.')}", false),
         HttpRequestException { StatusCode: HttpStatusCode.ServiceUnavailable } => ("it is still starting", true),
         HttpRequestException { StatusCode: { } status } =>
-            ($"it answered {(int)status}, it is not a node of the same version", false),
+            ($"it answered with HTTP status {(int)status}, so it is not a node of the same version", false),
         HttpRequestException or IOException => ("the connection was closed", true),
         _ => ("", false),
     };

@@ -76,7 +76,7 @@ internal sealed class PeerSession(
         var node = self.Saw(stamp);
         _mayPropose = node is not null && (sender is null || sender == node);
         if (!_mayPropose && stamp.Start != Guid.Empty)
-            throw new IOException("The sender is a start of a peer that is not known here, or is another node.");
+            throw new IOException("The sender has restarted since it introduced itself, or claims to be another node.");
     }
 
     private static bool NeedsVote(PeerRequest request) =>

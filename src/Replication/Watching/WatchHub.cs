@@ -115,20 +115,24 @@ public sealed class WatchHub : IWatchable, IDisposable
     private WatchOpening Open(WatchQuery query)
     {
         if (_configuration() is not { } configuration)
-            return new WatchOpening.Unavailable($"{_cluster.Self} has no vote, or has not caught up yet.");
+            return new WatchOpening.Unavailable(
+                $"{_cluster.Self} has no vote, or has not caught up yet: use another node.");
         if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
         if (_cluster.Replicas.LacksMajority)
-            return new WatchOpening.Unavailable($"{_cluster.Self} reaches no majority of the replicas.");
+            return new WatchOpening.Unavailable(
+                $"{_cluster.Self} reaches no majority of the replicas: check the other nodes and the network.");
         if (_stalledTicks > Patience && IsStalled())
             return new WatchOpening.Unavailable($"{_cluster.Self} reaches too few voters, or its disk hangs.");
         if (Count >= MaxWatchers)
-            return new WatchOpening.Unavailable($"{_cluster.Self} already has {MaxWatchers} watches.");
+            return new WatchOpening.Unavailable(
+                $"{_cluster.Self} already has {MaxWatchers} watches: use another node, or raise maxWatchers.");
         if (query.Token is null) return new WatchOpening.Opened(EnumerateAsync(query, null, null));
         if (WatchToken.Decode(query.Token) is not { } token)
-            return new WatchOpening.Gone("The token cannot be read: it is damaged, or was not issued by this program.");
+            return new WatchOpening.Gone(
+                "The watch token cannot be read: it is damaged, or was not issued by this program.");
         return token.Cluster == configuration.ClusterId
             ? new WatchOpening.Opened(EnumerateAsync(query, token, WhyNotFrom(token, configuration)))
-            : new WatchOpening.Gone("The token belongs to another cluster.");
+            : new WatchOpening.Gone("The watch token belongs to another cluster.");
     }
 
     /// <summary>Why the changes since the token cannot be delivered; null when they can.</summary>
@@ -136,11 +140,11 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         var position = token.Positions[_cluster.Self];
         if (token.ConfigurationEpoch != configuration.ConfigurationEpoch)
-            return "The voters of the cluster, and with them the disks, have changed since the token was issued.";
+            return "The voters of the cluster have changed since the watch token was issued.";
         if (position > _replica.Store.LastChange)
-            return $"The token is ahead of the disk of {_cluster.Self}.";
+            return $"The watch token names a position that {_cluster.Self} has not reached.";
         return position < _replica.Store.ErasedUpTo
-            ? "The token is too old: deletions since it was issued have been erased."
+            ? "The watch token is too old: deletions since it was issued have been erased."
             : null;
     }
 

@@ -97,8 +97,8 @@ internal static class OtherVoters
                                       || (e is OperationCanceledException && !stop.IsCancellationRequested))
         {
             throw new StartException(
-                $"{address} accepts connections, so {node} may be running, and have a vote: but it does not tell its"
-                + $" status ({e.Message.TrimEnd('.')}). Stop {node} first");
+                $"{address} accepts connections, so {node} may be running and have a vote, but it does not report its "
+                + $"status ({e.Message.TrimEnd('.')}). Stop {node} first");
         }
     }
 

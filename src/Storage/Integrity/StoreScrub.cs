@@ -161,10 +161,10 @@ public sealed class StoreScrub : IDisposable
     private void Compare()
     {
         if (_registers.Rows != _expected)
-            throw new CodecException($"it has {_registers.Rows} registers, and should have {_expected}");
+            throw new CodecException($"it has {_registers.Rows} keys, and should have {_expected}");
         if (_registers != _changes)
             throw new CodecException(
-                $"its {_registers.Rows} registers and {_changes.Rows} changes do not match");
+                $"its {_registers.Rows} keys and the {_changes.Rows} entries of its change index do not match");
     }
 
     private StoreException? Damage(Exception e) => e switch

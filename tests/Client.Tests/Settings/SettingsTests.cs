@@ -174,7 +174,7 @@ public sealed class SettingsTests : IAsyncLifetime
             await PassUntilAsync("the settings change", () => seen.Reader.Count > 0);
             Assert.Equal(expected, await seen.Reader.ReadAsync());
         }
-        await LoggedAsync("Error: A listener rejected the new settings");
+        await LoggedAsync("Error: A change listener threw an exception for the new settings");
     }
 
     [Fact]

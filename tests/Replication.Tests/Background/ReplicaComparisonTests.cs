@@ -52,6 +52,6 @@ public sealed class ReplicaComparisonTests
             };
         var comparison = new ReplicaComparison(bench.Cluster, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
         var error = await Assert.ThrowsAsync<IOException>(() => comparison.RunAsync(null, default).Soon());
-        Assert.Contains("answered for other keys", error.Message, StringComparison.Ordinal);
+        Assert.Contains("answered for different keys", error.Message, StringComparison.Ordinal);
     }
 }

@@ -53,7 +53,7 @@ public sealed class HelloTests
         bytes[0] = theirs;
         BitConverter.TryWriteBytes(bytes.AsSpan(^4..), Crc32C.Of(bytes.AsSpan(..^4)));
         var refused = Assert.Throws<CodecException>(() => Hello.Decode(bytes));
-        Assert.Equal($"Hello version {theirs} is unknown; this is {own}.", refused.Message);
+        Assert.Equal($"The other node uses protocol version {theirs}, and this one uses {own}.", refused.Message);
     }
 
     [Theory]

@@ -68,7 +68,8 @@ public sealed class LinkLogTests
         _link.Failed(new HttpRequestException("Bad Request", null, HttpStatusCode.BadRequest));
         Assert.Equal(3, _log.Lines.Count);
         Assert.Contains("cannot be understood: 10.0.0.3:3100 is node B, not C (", _log.Lines.ElementAt(1));
-        Assert.Contains("it answered 400, it is not a node of the same version", _log.Lines.ElementAt(2));
+        Assert.Contains(
+            "it answered with HTTP status 400, so it is not a node of the same version", _log.Lines.ElementAt(2));
     }
 
     [Fact]

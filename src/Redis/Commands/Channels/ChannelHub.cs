@@ -56,7 +56,7 @@ internal sealed class ChannelHub
         lock (_gate)
         {
             if (_bytes + SizeOf(subscription) > RedisLimits.SubscriptionBytes * MemoryLimit.Share)
-                throw CommandException.NotDone("The node has too many subscriptions.");
+                throw CommandException.NotDone("The node has too many subscriptions: end some, or use another node.");
             if (!_byTopic.TryGetValue(subscription.Topic, out var same)) _byTopic[subscription.Topic] = same = [];
             same.Add(subscription);
             if (subscription.Topic.IsPattern) _patterns.Add(subscription);

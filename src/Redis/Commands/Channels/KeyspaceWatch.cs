@@ -66,7 +66,7 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
         await ((Task)ready.Task.WaitAsync(RedisLimits.WatchTimeout, call.Node.Time))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ready.Task.IsCompleted || !await ready.Task)
-            throw CommandException.NotDone("The node cannot watch keys now.");
+            throw CommandException.NotDone("The node cannot watch keys now: try again, or use another node.");
     }
 
     private static string OfKey(int database) => $"__keyspace@{database}__:";

@@ -100,7 +100,8 @@ internal sealed class Sentinel : BackgroundService
         var others = await LookAsync();
         if (kind is "REPLICAS" or "SLAVES") return RespReply.Array();
         if (kind == "SENTINELS") return RespReply.Array(others.Select(one => Describe(one.Node, one, "sentinel", 0)));
-        if (_named is not { Serves: true } named) throw CommandException.NotDone("This node knows none that serves.");
+        if (_named is not { Serves: true } named)
+            throw CommandException.NotDone("This node knows of no node that is ready: try again, or ask another node.");
         return kind switch
         {
             "MASTERS" => RespReply.Array(Names.Select(name => Describe(name, named, "master", others.Length))),

@@ -7,26 +7,27 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 {
     internal const string NoAnswer = "No majority of the replicas answered in time.";
 
-    internal static readonly WriteResult.NotApplied TooLate = new("It arrived after its deadline.");
+    internal static readonly WriteResult.NotApplied TooLate = new("The request arrived after its deadline.");
 
     /// <summary>
     /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
     /// applied after the pause.
     /// </summary>
     public static readonly WriteResult.NotApplied Resumed =
-        new("This node has just resumed after a pause, and the request may have waited since before it.");
+        new("This node has just resumed after a pause, and refuses requests that may have been sent before it.");
 
     /// <summary>The refusal of a node that has no vote, and so must not propose; otherwise null.</summary>
     public WriteResult.NotApplied? NoVote =>
-        node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote.");
+        node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote: use another node.");
 
     /// <summary>The refusal of a node that serves nothing, not even from its own replica; otherwise null.</summary>
     public WriteResult.NotApplied? NotServing =>
         node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.")
-        : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: its status says what to do.")
+        : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: 'kv doctor' says what to do.")
         : null;
 
-    public WriteResult.NotApplied NoMajority => NotServing ?? new($"{self} reaches no majority of the replicas.");
+    public WriteResult.NotApplied NoMajority =>
+        NotServing ?? new($"{self} reaches no majority of the replicas: check the other nodes and the network.");
 
     /// <summary>The refusal to store a value because full disks leave no majority for it; otherwise null.</summary>
     public WriteResult.InsufficientStorage? NoRoom

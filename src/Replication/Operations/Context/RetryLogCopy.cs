@@ -54,8 +54,8 @@ internal sealed class RetryLogCopy(
 
     /// <summary>A warning for the status and the log; null while at least half of the room is free.</summary>
     public string? Problem => Count is var count && count > RetryLog.BulkCapacity / 2
-        ? $"clients have retried {count:N0} changes within five minutes, and from "
-            + $"{RetryLog.BulkCapacity:N0} on retries are refused"
+        ? $"clients have retried {count:N0} changes within five minutes, and retries are refused once that number "
+            + $"reaches {RetryLog.BulkCapacity:N0}"
         : null;
 
     /// <summary>

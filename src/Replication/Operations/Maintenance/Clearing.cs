@@ -43,12 +43,14 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         if (cluster.Replicas.LacksMajority)
-            return new WriteResult.NotApplied($"{cluster.Self} reaches no majority of the replicas.");
+            return new WriteResult.NotApplied(
+                $"{cluster.Self} reaches no majority of the replicas: check the other nodes and the network.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
             return NoMajority;
         if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
-            return new WriteResult.NotApplied($"The store is in epoch {highest.Epoch}, and not yet in {epoch}.");
+            return new WriteResult.NotApplied(
+                $"The clear names epoch {epoch}, but the store is in epoch {highest.Epoch}: read the epoch again.");
         // If the process was paused or the request delayed, its client has given up, and others may have cleared.
         if (cluster.Clock.IsPast(deadline) || abandoned.IsCancellationRequested)
             return new WriteResult.NotApplied("The request was not finished before its deadline.");

@@ -12,7 +12,9 @@ namespace OrleansKv.Replication.Operations.Proposing;
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
     internal static readonly WriteResult ClocksUnknown =
-        new WriteResult.NotApplied("The clocks of a majority of the nodes are not known yet.");
+        new WriteResult.NotApplied(
+            "This node has not compared its clock with a majority of the nodes yet. If this lasts, check the other "
+            + "nodes and their clocks.");
 
     /// <summary>Proposes a change, and proposes it again whenever the proposer lacked something to decide it.</summary>
     public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
@@ -117,7 +119,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return new(new WriteResult.Unknown($"The key's proposer did not answer ({e.GetType().Name})."), null);
+            return new(new WriteResult.Unknown($"A node had an unexpected error ({e.GetType().Name})."), null);
         }
     }
 

@@ -141,7 +141,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         if (!_cluster.Waiting.TryEnter(call.ValueBytes))
         {
-            call.Complete(new WriteResult.NotApplied("Too many operations are waiting at this node."));
+            call.Complete(
+                new WriteResult.NotApplied("Too many operations are waiting at this node: send fewer at a time."));
             return;
         }
         if (call.Trace is not null) _traced = call;
@@ -163,7 +164,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (_disposed && !(call.Step is LockStep.Release && _proposer.Pending > 0))
         {
             found.Discard();
-            Complete(call, new WriteResult.NotApplied("The key's proposer has ended."), null);
+            Complete(call, new WriteResult.NotApplied("The node is stopping, or has just unloaded the key."), null);
             return;
         }
         _initialTerm?.ApplyTo(found, _proposer);

@@ -76,6 +76,6 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     };
 
     private string TooSlow(NodeId peer) =>
-        $"{cluster.Self} pauses its writes for at most {LongestHold} ms once a second, and {peer} did not take its "
-        + "snapshot within that time.";
+        $"{peer} did not take its snapshot in time: {cluster.Self} pauses its writes for at most {LongestHold} ms once "
+        + "a second to wait for it.";
 }

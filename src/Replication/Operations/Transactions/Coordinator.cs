@@ -20,7 +20,10 @@ internal sealed class Coordinator(
         new WriteResult.NotApplied("The transaction could not begin before its deadline.");
 
     private static readonly WriteResult Backlogged =
-        new WriteResult.NotApplied("Too many transactions are waiting at this node.") { Cause = Cause.Overloaded };
+        new WriteResult.NotApplied("Too many transactions are waiting at this node: send fewer at a time.")
+        {
+            Cause = Cause.Overloaded,
+        };
 
     private readonly InstantRead _instant = new(cluster, replica, ownerClient, operations);
     private readonly TransactionSizeCheck _size = new(cluster, replica, ownerClient);

@@ -24,7 +24,10 @@ internal sealed class InstantRead(
     private const int SearchedTogether = 8;
 
     private static readonly WriteResult NoMemory =
-        new WriteResult.NotApplied("Too many large values are being read.") { Cause = Cause.Overloaded };
+        new WriteResult.NotApplied("Too many large values are being read: read fewer at a time.")
+        {
+            Cause = Cause.Overloaded,
+        };
 
     /// <summary>Tries to decide a transaction without locks.</summary>
     /// <param name="stamp">Has the id and the times of the transaction.</param>
