@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace OrleansKv;
 
 /// <summary>The store's limits on sizes, counts and times, each with its reason.</summary>
@@ -39,14 +41,14 @@ public static class Limits
     public const int BatchChanges = AppliedChanges;
 
     /// <summary>
-    /// The most keys in an ordinary transaction. Each key takes one Paxos accept to lock and one to release. Nodes of
+    /// The most keys in a small transaction. Each key takes one Paxos accept to lock and one to release. Nodes of
     /// 0.4 accept no larger transactions.
     /// </summary>
-    public const int TransactionKeys = 128;
+    internal const int SmallTransactionKeys = 128;
 
     /// <summary>
-    /// The most keys in any transaction. Transactions with more than <see cref="TransactionKeys"/> keys take turns at
-    /// their node.
+    /// The most keys in any transaction. Transactions with more than <see cref="SmallTransactionKeys"/> keys take turns
+    /// at their node.
     /// </summary>
     public const int LargeTransactionKeys = 1000;
 
@@ -101,7 +103,7 @@ public static class Limits
     public const int ParkedTerms = 1_000_000;
 
     /// <summary>The number of keys for which a node without grains tracks whether it is their only writer.</summary>
-    public const int ActiveKeys = 4096;
+    internal const int SoleWriterKeys = 4096;
 
     /// <summary>
     /// The most requests that may wait for the answers of one peer; the next one counts as not delivered.
@@ -140,15 +142,9 @@ public static class Limits
     public const int PageBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// The number of open watches that a node of any version accepts by default. Nodes from 0.8 on accept ten times as
-    /// many.
-    /// </summary>
-    public const int Watchers = 1000;
-
-    /// <summary>
     /// The default limit on open watches at one node. Each may hold a value in memory while its client is slow to read.
     /// </summary>
-    internal const int DefaultWatchers = 10 * Watchers;
+    internal const int DefaultWatchers = 10_000;
 
     /// <summary>
     /// The maximum revision floor that a clear may set; new keys get revisions above that floor. JSON readers that use
@@ -186,4 +182,18 @@ public static class Limits
     /// only within the round trip of a ping, and their reading may be a second or two old.
     /// </summary>
     internal const long ClockLeadMilliseconds = 5000;
+
+    /// <summary>
+    /// Kept for released programs. The limit on the keys of a transaction is <see cref="LargeTransactionKeys"/>.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int TransactionKeys = 128;
+
+    /// <summary>Kept for released programs. The keys in use are limited by their memory, not by this number.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int ActiveKeys = 4096;
+
+    /// <summary>Kept for released programs. The limit on open watches is the node's option maxWatchers.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int Watchers = 1000;
 }

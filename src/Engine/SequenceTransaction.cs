@@ -25,7 +25,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// The maximum number of pushes in one transaction. Each needs up to two keys, and the sequence's last position
     /// needs one more.
     /// </summary>
-    private const int MaxPushes = (Limits.TransactionKeys - 1) / 2;
+    private const int MaxPushes = (Limits.SmallTransactionKeys - 1) / 2;
 
     /// <summary>
     /// The most bytes of values in one transaction; the rest of the record's 1 MiB is enough for the longest keys.

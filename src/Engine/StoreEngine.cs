@@ -122,7 +122,7 @@ public sealed class StoreEngine(
         }
         var arrived = time.GetTimestamp();
         using var turn =
-            plan.Keys.Count > Limits.TransactionKeys ? Admission.EnterLarge(plan.MayWrite.Count > 0) : null;
+            plan.Keys.Count > Limits.SmallTransactionKeys ? Admission.EnterLarge(plan.MayWrite.Count > 0) : null;
         if (turn is not null)
         {
             if (!await turn.Task.WaitAsync(cancellation))
@@ -168,11 +168,12 @@ public sealed class StoreEngine(
     {
         if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
         // Listing one key costs no more than a read, so all workers of a queue may ask at the same time.
-        var needsSlot = query.Limit > 1;
-        if (needsSlot && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
+        var needsPermit = query.Limit > 1;
+        if (needsPermit && !await caller.TryListAsync(query.Limit, cancellation)) return Overloaded;
         // Without a reservation, the caller counts toward the listing limit only while this page is read.
-        var ownsSlot = caller.Reservation is null && caller.Rules.WaitsForRoom;
-        if (ownsSlot && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
+        var ownsPermit = caller.Reservation is null && caller.Rules.WaitsForRoom;
+        if (ownsPermit
+            && !await Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, query.Limit), cancellation))
             return Overloaded;
         try
         {
@@ -186,7 +187,7 @@ public sealed class StoreEngine(
         }
         finally
         {
-            if (ownsSlot) Admission.Listings.Leave();
+            if (ownsPermit) Admission.Listings.Leave();
         }
 
         async ValueTask<ListResult> PageAsync(ListQuery asked)

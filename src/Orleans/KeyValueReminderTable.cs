@@ -18,7 +18,7 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
     /// <summary>The most reminders of a grain that are settled concurrently, and so can share a disk sync.</summary>
     private const int ConcurrentSettles = 16;
 
-    private readonly SemaphoreSlim _slots = new(ConcurrentRanges);
+    private readonly SemaphoreSlim _permits = new(ConcurrentRanges);
 
     public Task StartAsync(CancellationToken cancellationToken = default) =>
         store.GetAsync(ProviderKeys.Probe, cancellationToken);
@@ -58,14 +58,14 @@ internal sealed class KeyValueReminderTable(ProviderStore store) : IReminderTabl
         var entries = begin < end
             ? Between(begin, end, cancellationToken)
             : Between(begin, null, cancellationToken).Concat(Between(null, end, cancellationToken));
-        await _slots.WaitAsync(cancellationToken);
+        await _permits.WaitAsync(cancellationToken);
         try
         {
             return new(await entries.Select(Show).ToListAsync(cancellationToken));
         }
         finally
         {
-            _slots.Release();
+            _permits.Release();
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _begun = new();
-    private readonly SemaphoreSlim _slots = new(Concurrent);
+    private readonly SemaphoreSlim _permits = new(Concurrent);
     private CancellationToken _timeout;
     private volatile bool _hasBegun;
     private volatile bool _isStoreGone;
@@ -101,7 +101,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
         var since = deactivations?.OfCaller;
         if (!HasBegun && since is null && await call(false).ConfigureAwait(false) is var first
             && !(isOpen(first) && MayRepeat())) return first;
-        await _slots.WaitAsync(cancellation).ConfigureAwait(false);
+        await _permits.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             while (true)
@@ -113,7 +113,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
         }
         finally
         {
-            _slots.Release();
+            _permits.Release();
         }
 
         bool MayRepeat() => HasBegun

@@ -49,9 +49,9 @@ public sealed class Admission : IDisposable
     /// <summary>Called with <see cref="Refused"/> once a minute while requests are refused.</summary>
     public Action<long>? Warn { get; set; }
 
-    internal RequestSlots Requests { get; }
+    internal RequestPermits Requests { get; }
 
-    internal ListingSlots Listings { get; }
+    internal ListingPermits Listings { get; }
 
     /// <summary>
     /// Registers the metrics that show how much of each budget is in use, and how many requests were refused.
@@ -110,7 +110,7 @@ public sealed class Admission : IDisposable
     /// <returns>Null if the reserve for such requests is in use as well, or the body is too large for one.</returns>
     public Reservation? TryEnterUrgent(long? changeBytes) =>
         changeBytes is null or <= EngineLimits.SentAtATime && Requests.TryTakeUrgent()
-            ? new(this, RequestSlots.Urgent, null)
+            ? new(this, RequestPermits.Urgent, null)
             : null;
 
     public void Dispose() => _rates?.Dispose();

@@ -20,8 +20,8 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     private readonly Lock _gate = new();
     private long _taken;
     private bool _hasEnded;
-    private bool _hasRequestSlot = true;
-    private bool _hasListingSlot;
+    private bool _hasRequestPermit = true;
+    private bool _hasListingPermit;
 
     /// <summary>
     /// The task that tells whether the request was allowed to list keys; null until its first listing.
@@ -33,7 +33,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     /// <summary>
     /// Whether a budget that this request draws on is more than half used, so that others may soon be refused.
     /// </summary>
-    public bool IsScarce => admission.IsScarce(_hasListingSlot);
+    public bool IsScarce => admission.IsScarce(_hasListingPermit);
 
     /// <summary>Releases everything that the request holds. May be called more than once.</summary>
     public void Dispose()
@@ -45,8 +45,8 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         }
         place?.Dispose();
         admission.Return(_taken);
-        if (_hasListingSlot) admission.Listings.Leave();
-        if (_hasRequestSlot) admission.EndRequest(client);
+        if (_hasListingPermit) admission.Listings.Leave();
+        if (_hasRequestPermit) admission.EndRequest(client);
     }
 
     /// <summary>Reserves memory even beyond the limit, for a response that can no longer be refused.</summary>
@@ -66,7 +66,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         lock (_gate)
         {
             if (_hasEnded) return false;
-            // Large requests must not shut out small ones, whose memory is bounded by the number of slots.
+            // Large requests must not shut out small ones, whose memory is bounded by the number of permits.
             if (_taken + needed <= EngineLimits.SmallValue) admission.Take(needed);
             else if (!admission.TryTake(needed)) return false;
             _taken += needed;
@@ -88,7 +88,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     /// <remarks>Called with the lock held.</remarks>
     private async Task<bool> WaitInLineAsync(int keys, CancellationToken cancellation)
     {
-        _hasRequestSlot = false;
+        _hasRequestPermit = false;
         admission.EndRequest(client);
         if (!await admission.Listings.EnterAsync(Flow.OfListing(client, keys), cancellation)) return false;
         lock (_gate)
@@ -99,8 +99,8 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
                 return false;
             }
             admission.Requests.Take(client);
-            _hasRequestSlot = true;
-            _hasListingSlot = true;
+            _hasRequestPermit = true;
+            _hasListingPermit = true;
             return true;
         }
     }

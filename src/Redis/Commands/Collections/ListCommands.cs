@@ -70,7 +70,7 @@ internal static class ListCommands
     private static KeyStep Pop(RedisCall call, bool atHead)
     {
         if (call.Count > 3) throw CommandException.Arity(call.Command.Name);
-        long? wanted = call.Count == 3 ? call.Positive(2) : null;
+        long? wanted = call.Count == 3 ? call.NonNegative(2) : null;
         return new(key => key.List.Count == 0
             ? wanted is null ? RespReply.Null : RespReply.NullArray
             : Pop(call, key, atHead, wanted ?? 1, popped => wanted is null ? popped.Items[0] : popped));

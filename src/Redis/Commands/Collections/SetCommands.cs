@@ -80,7 +80,7 @@ internal static class SetCommands
     private static KeyStep Pop(RedisCall call)
     {
         if (call.Count > 3) throw CommandException.Syntax;
-        long? count = call.Count == 3 ? call.Positive(2) : null;
+        long? count = call.Count == 3 ? call.NonNegative(2) : null;
         return new(key =>
         {
             var popped = RandomPicks.Distinct(call, [.. key.Members], count ?? 1);

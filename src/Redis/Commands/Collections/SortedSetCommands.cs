@@ -108,7 +108,7 @@ internal static class SortedSetCommands
     private static KeyStep Pop(RedisCall call, bool lowest)
     {
         if (call.Count > 3) throw CommandException.Syntax;
-        var count = call.Count == 3 ? call.Positive(2) : 1;
+        var count = call.Count == 3 ? call.NonNegative(2) : 1;
         return new(key => Pop(call, key, lowest, count, popped =>
             call.Count == 3 ? Reply(call, popped, withScores: true) : RespReply.Array(popped.SelectMany(Pair))));
     }

@@ -141,7 +141,7 @@ internal sealed class OrderedCommands(
         {
             keys.UnionWith(call.Keys);
             bytes += call.Writes ? call.Bytes : 0;
-            if (!MayJoin(call, _waiting[0]) || keys.Count > Limits.TransactionKeys || bytes > Limits.ValueBytes / 2
+            if (!MayJoin(call, _waiting[0]) || keys.Count > Limits.SmallTransactionKeys || bytes > Limits.ValueBytes / 2
                 || (call.Writes && reads >= ManyReads) || i == RedisLimits.Window || HidesRevision(call, written))
                 return i;
             reads = call.Writes ? 0 : reads + 1;

@@ -85,7 +85,8 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     public long Integer(int index, long least, string error) =>
         Integer(index, error) is var number && number >= least ? number : throw new CommandException(error);
 
-    public long Positive(int index) => Integer(index, 0, "ERR value is out of range, must be positive");
+    /// <summary>Reads an integer of 0 or more. The error says "positive" because Redis's does.</summary>
+    public long NonNegative(int index) => Integer(index, 0, "ERR value is out of range, must be positive");
 
     public long Negatable(int index) => Integer(index) is > long.MinValue and var number
         ? number

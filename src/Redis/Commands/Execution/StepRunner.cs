@@ -38,7 +38,7 @@ internal static class StepRunner
         // reason to give up atomicity: the client can try again.
         if (ended.Value is WriteResult.NotApplied(OutcomeTable.Contended or OutcomeTable.LockedTooLong)
             && call.Command.Combine is not null && MaySplit(call)
-            && call.Keys.Distinct().Count() > Limits.TransactionKeys)
+            && call.Keys.Distinct().Count() > Limits.SmallTransactionKeys)
             return await SplitAsync(call);
         if (tooLarge is not null)
             return call switch

@@ -22,7 +22,7 @@ internal sealed class SoleWriters(Replica replica)
     private const int MaxForwardedBytes = 16 * 1024;
 
     /// <summary>A direct-mapped cache of this node's last changes of keys that another node proposes.</summary>
-    private readonly LastChange?[] _last = new LastChange?[Limits.ActiveKeys];
+    private readonly LastChange?[] _last = new LastChange?[Limits.SoleWriterKeys];
 
     /// <summary>
     /// Whether this node should propose the change instead of forwarding it. Call it once for each change.

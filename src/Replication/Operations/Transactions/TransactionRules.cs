@@ -39,7 +39,7 @@ public static class TransactionRules
     public static TransactionPlan Extended(TransactionPlan plan, Entry[] entries)
     {
         Key[] keys = [.. plan.Keys, .. plan.MoreKeys!(States(entries))];
-        if (keys.Length > Limits.TransactionKeys || keys.Distinct().Count() < keys.Length)
+        if (keys.Length > Limits.SmallTransactionKeys || keys.Distinct().Count() < keys.Length)
             throw new InvalidOperationException("The further keys of a transaction are too many, or not distinct.");
         var more = Enumerable.Range(plan.Keys.Count, keys.Length - plan.Keys.Count);
         return plan with { Keys = keys, MayWrite = plan.MayWrite.Concat(more).ToHashSet(), MoreKeys = null };

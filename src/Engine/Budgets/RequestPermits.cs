@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// Limits the number of requests in progress. Beyond the limit there is a reserve for clients with few requests, so
 /// that a client with thousands of connections does not shut them out.
 /// </summary>
-internal sealed class RequestSlots(LimitOptions limits)
+internal sealed class RequestPermits(LimitOptions limits)
 {
     /// <summary>The identity under which urgent requests are counted when they exceed the limits.</summary>
     public static readonly ClientId Urgent = new(null, null, Instance: -1);
@@ -53,9 +53,9 @@ internal sealed class RequestSlots(LimitOptions limits)
         lock (_gate) Add(client, -1);
     }
 
-    private void Add(ClientId client, int slots)
+    private void Add(ClientId client, int permits)
     {
-        _count += slots;
-        _clients.Add(client, slots);
+        _count += permits;
+        _clients.Add(client, permits);
     }
 }

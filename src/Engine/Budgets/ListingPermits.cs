@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// Limits the number of concurrent listings, and queues the rest. Each <see cref="Flow"/> has its own queue, and the
 /// queues are served round-robin, so a long one delays the others by only one listing a round.
 /// </summary>
-internal sealed class ListingSlots(TimeProvider clock)
+internal sealed class ListingPermits(TimeProvider clock)
 {
     private readonly Lock _gate = new();
 
