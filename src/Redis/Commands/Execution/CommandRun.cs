@@ -53,7 +53,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         }
         // The outcome is unknown. Reads after the last write can simply run again. Earlier reads must fail, since they
         // might now see writes that were sent after them.
-        var between = CommandException.NotDone("It was pipelined with a write whose outcome is unknown.").Reply;
+        var between = CommandException.NotDone("It shared a pipeline with a write whose outcome is unknown.").Reply;
         return [.. calls.Take(Math.Max(Array.FindLastIndex(calls, call => call.Writes) + 1, 1))
             .Select(call => call.Writes ? unknown : between)];
     }

@@ -164,7 +164,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (_disposed && !(call.Step is LockStep.Release && _proposer.Pending > 0))
         {
             found.Discard();
-            Complete(call, new WriteResult.NotApplied("The node is stopping, or has just unloaded the key."), null);
+            Complete(call, new WriteResult.NotApplied("The node is stopping, or has just evicted the key."), null);
             return;
         }
         _initialTerm?.ApplyTo(found, _proposer);
