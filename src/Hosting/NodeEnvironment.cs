@@ -25,6 +25,7 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     /// </summary>
     private readonly BlockingThreads _readers = new("disk read", int.MaxValue);
     private readonly BlockingThreads _background = new("background", BackgroundThreads);
+    private readonly ProcessorLoad _load = ProcessorLoad.OfThisProcess();
 
     public DateTimeOffset? CertificateExpires => options.Certificates?.Expires;
 
@@ -59,6 +60,8 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
         hasTokens ? replica.SystemKeys : null, audit);
 
     IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);
+
+    bool INodeEnvironment.SampleSaturation() => _load.SampleSaturation();
 
     void INodeEnvironment.Offload(Action work) => _readers.Run(work);
 

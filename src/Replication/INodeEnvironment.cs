@@ -20,6 +20,9 @@ internal interface INodeEnvironment
     /// <summary>Keeps a clock reading across restarts; null if the node saves nothing outside its store.</summary>
     IClockMemory? ClockMemory => null;
 
+    /// <summary>Whether the node was busy since the last call, and had little processor time to spare.</summary>
+    bool SampleSaturation() => false;
+
     /// <summary>Creates the thread of the writer of a replica.</summary>
     IWriterThread Thread(string name);
 

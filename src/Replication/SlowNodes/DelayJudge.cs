@@ -22,6 +22,12 @@ internal sealed class DelayJudge(long minimum)
     private const int ToConvict = 5;
 
     /// <summary>
+    /// How many slow samples in a row mark a node as slow although the judging node is saturated. Overload makes queues
+    /// come and go, whereas a slow link or a throttled process delays every sample.
+    /// </summary>
+    private const int ToConvictWhenSaturated = 30;
+
+    /// <summary>
     /// How many samples in the window must exceed half the slow threshold for a node to stay marked as slow. With the
     /// full threshold, the verdict would flap.
     /// </summary>
@@ -44,6 +50,7 @@ internal sealed class DelayJudge(long minimum)
     private int _probation;
     private long _healthyFor = Memory;
     private long _unsampledFor;
+    private long _slowInARow;
 
     public bool IsSlow => _healthyFor < _probation;
 
@@ -59,20 +66,26 @@ internal sealed class DelayJudge(long minimum)
     /// The delay within which a majority stays; null if too few nodes are left to tell.
     /// </param>
     /// <param name="explained">The part of the delay that the load explains.</param>
-    public void Add(long? delay, long? ofMajority, long explained = 0)
+    /// <param name="isSaturated">Whether the judging node had little processor time to spare.</param>
+    public void Add(long? delay, long? ofMajority, long explained = 0, bool isSaturated = false)
     {
         _healthyFor++;
         _unsampledFor = delay is null ? _unsampledFor + 1 : 0;
         if (delay is not { } sample || ofMajority is not { } usual) return;
         var ratio = (sample - explained) / Math.Max(minimum, (double)Factor * usual);
         if (_ratios.Count == Window) _ratios.Dequeue();
-        _ratios.Enqueue(ratio);
+        _slowInARow = ratio > 1 ? _slowInARow + 1 : 0;
+
+        // Of nodes that are all near their limit, the first to reach it has the whole queue. Its keys would only
+        // overload the next one. So such a sample can uphold a verdict, but does not count toward a new one.
+        _ratios.Enqueue(isSaturated ? Math.Min(ratio, 1) : ratio);
 
         if (IsSlow)
         {
             if (_ratios.Count(earlier => earlier > 0.5) >= ToUphold) _healthyFor = 0;
         }
-        else if (ratio > 1 && _ratios.Count(earlier => earlier > 1) >= ToConvict)
+        else if (_slowInARow >= ToConvictWhenSaturated
+            || (ratio > 1 && _ratios.Count(earlier => earlier > 1) >= ToConvict))
         {
             _probation = _healthyFor >= Memory ? FirstProbation : Math.Min(2 * _probation, LongestProbation);
             _healthyFor = 0;

@@ -12,8 +12,10 @@ namespace OrleansKv.Replication.SlowNodes;
 /// the <see cref="SlowVerdict"/> current (rule R157). All its times are fractions of <c>timing.suspicion</c>.
 /// </summary>
 /// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
+/// <param name="sampleSaturation">See <see cref="INodeEnvironment.SampleSaturation"/>.</param>
 internal sealed class SlowNodeDetector(
-    ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling, ILogger log)
+    ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling,
+    Func<bool> sampleSaturation, ILogger log)
 {
     /// <summary>
     /// The longest ping delay that never counts as slow, in thousandths of <c>timing.suspicion</c> (milliseconds by
@@ -148,9 +150,11 @@ internal sealed class SlowNodeDetector(
             if (link.IsVoting && !link.IsFilling && !isFilling()) delays[link.Node] = (long)delay.TotalMicroseconds;
             if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * cluster.Timing.Suspicion);
         }
+        var isSaturated = sampleSaturation();
         foreach (var (peer, judge) in _answers)
             judge.Add(
-                delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer), _explained);
+                delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer), _explained,
+                isSaturated);
         return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
     }
 
