@@ -19,9 +19,10 @@ internal static class RequestBudget
             ? context.Request.ContentLength ?? (HasBody(context) ? 1 : 0)
             : null;
         var reservation = admission.TryEnter(changeBytes, client);
-        if (reservation is null && UrgentKeys.IsUrgent(key, creates: context.Request.Headers.IfNoneMatch == "*"))
-            reservation = admission.TryEnterUrgent(changeBytes);
+        var isUrgent = UrgentKeys.IsUrgent(key, creates: context.Request.Headers.IfNoneMatch == "*");
+        if (reservation is null && isUrgent) reservation = admission.TryEnterUrgent(changeBytes);
         if (reservation is null) return Problems.Overloaded();
+        reservation.IsUrgent = isUrgent;
         context.Features.Set(reservation);
         return reservation;
     }

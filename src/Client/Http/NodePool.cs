@@ -137,7 +137,7 @@ internal sealed class NodePool : IDisposable
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
     {
         _hasStarted = true;
-        return StartTurns.RunAsync(
+        return StartTurns.OfProcess.RunAsync(
             left => _sender.SendAsync(name, _servers, request, left, cancellation, _later, _isLost),
             deadline ?? Options.Retry.Deadline, cancellation);
     }

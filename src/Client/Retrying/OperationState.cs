@@ -24,8 +24,8 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// <summary>Whether this is a change whose outcome stays unknown unless a retry is answered.</summary>
     public bool IsInDoubt => _lost is not null;
 
-    /// <summary>Whether a node has refused an attempt for overload.</summary>
-    public bool MetOverload { get; private set; }
+    /// <summary>How many attempts were refused for overload.</summary>
+    public int Overloads { get; private set; }
 
     /// <summary>The longest Retry-After of this round.</summary>
     public TimeSpan RetryAfter { get; private set; }
@@ -82,7 +82,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 return null;
             case Attempt<TReply>.Busy busy:
                 OnlyRefused = false;
-                MetOverload |= busy.Cause == FailureCause.Overloaded;
+                if (busy.Cause == FailureCause.Overloaded) Overloads++;
                 Reasons[target] = busy.Reason;
                 WaitFor(busy.RetryAfter);
                 return null;

@@ -12,6 +12,11 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// <summary>The most windows that are kept. In containers, addresses keep changing.</summary>
     private const int MaxWindows = 512;
 
+    /// <summary>
+    /// How many refusals of one operation show that its target refuses most. A quiet client never fills its window.
+    /// </summary>
+    private const int PersistentOverloads = 3;
+
     private const string Unsent = "the call was not sent, because too many other calls of this client were waiting";
 
     /// <summary>
@@ -22,8 +27,11 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     private readonly SuspectedTargets<TTarget> _suspected = new(time);
 
-    /// <summary>Each target has its own windows, so that one that hangs cannot hold up the calls to others.</summary>
-    private readonly ConcurrentDictionary<(TTarget Target, bool IsUrgent), SendWindow> _windows = new();
+    /// <summary>
+    /// Each target has its own windows, so that one that hangs cannot hold up the calls to others. Renewals are apart
+    /// from urgent reads, of which an application may send a flood by asking for a leader.
+    /// </summary>
+    private readonly ConcurrentDictionary<(TTarget Target, bool IsUrgent, bool Renews), SendWindow> _windows = new();
 
     /// <summary>The most attempts in flight at one target. Over HTTP, each needs a connection.</summary>
     public int MaxInFlight { get; init; } = 256;
@@ -98,7 +106,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
             foreach (var target in InOrder(targets))
             {
                 // If this node is congested too, asking it immediately would only add to the work of the cluster.
-                var window = WindowOf(target, operation.IsUrgent);
+                var window = WindowOf(target, operation);
                 if (isOverloaded && window.IsCongested
                     && await PauseAsync(run, round, null, cancellation).ConfigureAwait(false) is { } late)
                     return late;
@@ -121,7 +129,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 {
                     end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     // A node that was only overloaded has not failed, so the client stays there.
-                    Note(operation, run.MetOverload ? [target] : targets, target, end, window);
+                    Note(operation, run.Overloads > 0 ? [target] : targets, target, end, window);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -129,11 +137,13 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 }
                 finally
                 {
-                    window.Leave(places, end, time.GetElapsedTime(began), run.Deadline);
+                    var isPassedOver = end?.Failure is not null && targets.Min(HealthOf) < HealthOf(target);
+                    window.Leave(places, end, time.GetElapsedTime(began), run.Deadline, isPassedOver);
                 }
                 if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
                 run.NoteDuration(name, time.GetElapsedTime(began));
                 isOverloaded = end.Cause == FailureCause.Overloaded && !operation.IsUrgent;
+                if (isOverloaded && run.Overloads >= PersistentOverloads) RefusesMost?.Invoke(target);
             }
             // Skip the pause if a new target was discovered: the failures of this round say nothing about it.
             var found = Found?.Invoke();
@@ -172,11 +182,12 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     private TimeSpan LeftOf<TReply>(OperationState<TReply> run) => run.Deadline - time.GetElapsedTime(run.Start);
 
-    private SendWindow WindowOf(TTarget target, bool isUrgent)
+    private SendWindow WindowOf(TTarget target, Operation operation)
     {
-        if (_windows.TryGetValue((target, isUrgent), out var window)) return window;
+        var key = (target, operation.IsUrgent, Renews: operation.IsUrgent && operation.IsChange);
+        if (_windows.TryGetValue(key, out var window)) return window;
         if (_windows.Count >= MaxWindows) _windows.Clear();
-        return _windows.GetOrAdd((target, isUrgent), new SendWindow(MaxInFlight, isFixed: isUrgent, time));
+        return _windows.GetOrAdd(key, new SendWindow(MaxInFlight, isFixed: operation.IsUrgent, time));
     }
 
     private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>

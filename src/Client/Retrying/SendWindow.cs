@@ -65,6 +65,9 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// <summary>The longest of the recent round trips.</summary>
     private TimeSpan _slowest;
 
+    /// <summary>The average round trip with few attempts in flight, which no smaller window would shorten.</summary>
+    private TimeSpan _unloaded;
+
     /// <summary>The average size of the recent answers, which is the estimate for the next.</summary>
     private double _answerBytes;
 
@@ -116,8 +119,10 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
 
     /// <summary>Gives back the places of an attempt, and adapts the window to its result.</summary>
     /// <param name="attempt">Null if the attempt was canceled, or threw.</param>
-    /// <param name="deadline">The whole time of the call. An attempt that takes a third of it is late.</param>
-    public void Leave<TReply>(int places, Attempt<TReply>? attempt, TimeSpan took, TimeSpan deadline)
+    /// <param name="deadline">The whole time of the call.</param>
+    /// <param name="isPassedOver">Whether the attempt has failed, and another target is healthier.</param>
+    public void Leave<TReply>(
+        int places, Attempt<TReply>? attempt, TimeSpan took, TimeSpan deadline, bool isPassedOver = false)
     {
         lock (_gate)
         {
@@ -130,9 +135,15 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
                 StartTimer();
                 return;
             }
-            _slowest = took > _slowest ? took : _slowest * (1 - (places / (2 * _size + places)));
-            if (attempt is Attempt<TReply>.Answered) _answerBytes += (attempt.Bytes - _answerBytes) / 16;
-            if (attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused || took > deadline / 3)
+
+            // The waiting calls need their turn to move on, even if their time would not suffice at this target.
+            if (!isPassedOver) _slowest = took > _slowest ? took : _slowest * (1 - (places / (2 * _size + places)));
+            if (attempt is Attempt<TReply>.Answered)
+            {
+                _answerBytes += (attempt.Bytes - _answerBytes) / 16;
+                if (_used <= MinPlaces || took < _unloaded) _unloaded += (took - _unloaded) / 16;
+            }
+            if (attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused || IsLate(took, deadline))
             {
                 // A few impatient callers must not keep the window of a healthy client small.
                 if (took > Slow) _cautiousUntil = Now + Caution;
@@ -145,6 +156,12 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
             Free(places);
         }
     }
+
+    /// <summary>
+    /// Whether an attempt took a third of its call's time. A target that is merely far away may take up to two thirds.
+    /// </summary>
+    private bool IsLate(TimeSpan took, TimeSpan deadline) =>
+        took > deadline / 3 && (took > 1.5 * _unloaded || took > deadline / 1.5);
 
     private int Take(long bytes)
     {

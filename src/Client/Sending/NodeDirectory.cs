@@ -134,7 +134,8 @@ internal sealed class NodeDirectory(Attempts attempts, IReadOnlyList<Server> giv
     public Task RefreshAsync(Server? doubted = null) => RefreshAsync(doubted, Longer(MinPause, RoundTrip));
 
     /// <summary>Starts a routine refresh, unless the nodes or this process are too busy for it.</summary>
-    public void Poll() => StartTurns.RunIfFree(() => RefreshAsync(doubted: null, Longer(MinPause, 10 * RoundTrip)));
+    public void Poll() =>
+        StartTurns.OfProcess.RunIfFree(() => RefreshAsync(doubted: null, Longer(MinPause, 10 * RoundTrip)));
 
     public void Dispose()
     {

@@ -1,12 +1,19 @@
+using OrleansKv.Client.Retrying;
+
 namespace OrleansKv.Client;
 
 /// <summary>
 /// Lets the HTTP clients of one process take turns with their first calls and their polls of the status. If thousands
 /// opened their connections together, the process would be too busy to notice the answers within any timeout.
 /// </summary>
-internal static class StartTurns
+internal sealed class StartTurns(TimeProvider time) : IDisposable
 {
-    private const int Concurrent = 32;
+    public const int Concurrent = 32;
+
+    public static readonly StartTurns OfProcess = new(RealClock.Time);
+
+    private const string Unsent =
+        "the call was not sent, because too many clients of this process were starting; share one client";
 
     /// <summary>How often a turn is checked, and so the least time for which it may last.</summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
@@ -17,45 +24,61 @@ internal static class StartTurns
     /// <summary>The longest wait for a turn. A deadline may be too long for a timer.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
-    private static readonly SemaphoreSlim Free = new(Concurrent);
+    private readonly SemaphoreSlim _ordinary = new(Concurrent);
+
+    /// <summary>
+    /// The turns for calls whose deadline is near. They are bounded too: if all that remain of a crowd went together,
+    /// none would be answered in time.
+    /// </summary>
+    private readonly SemaphoreSlim _lastChance = new(Concurrent);
 
     /// <summary>How long calls have lately taken.</summary>
-    private static TimeSpan _usual;
+    private TimeSpan _usual;
 
     /// <summary>Runs background work, unless all turns are taken.</summary>
-    public static void RunIfFree(Func<Task> work)
+    public void RunIfFree(Func<Task> work)
     {
-        if (Free.Wait(0)) _ = HoldAsync(work());
+        if (_lastChance.CurrentCount == Concurrent && _ordinary.Wait(0)) _ = HoldAsync(_ordinary, work());
     }
 
-    /// <summary>Runs a call in its turn, or without one if its deadline is near.</summary>
+    /// <summary>Runs a call in its turn, or fails it unsent if it gets none in time.</summary>
     /// <param name="call">An async method, which gets the time that is left.</param>
-    public static async Task<T> RunAsync<T>(
-        Func<TimeSpan, Task<T>> call, TimeSpan deadline, CancellationToken cancellation)
+    public async Task<RetryResult<T>> RunAsync<T>(
+        Func<TimeSpan, Task<RetryResult<T>>> call, TimeSpan deadline, CancellationToken cancellation)
     {
-        var hasTurn = Free.Wait(0, CancellationToken.None);
-        if (!hasTurn)
+        var turns = _ordinary;
+        if (!turns.Wait(0, CancellationToken.None))
         {
-            var start = RealClock.Time.GetTimestamp();
+            var start = time.GetTimestamp();
             var reserve = RetryPolicy.ReserveOf(deadline);
             var maxWait = deadline < MaxWait ? deadline - reserve : MaxWait - reserve;
-            hasTurn = await Free.WaitAsync(maxWait, cancellation).ConfigureAwait(false);
-            var left = deadline - RealClock.Time.GetElapsedTime(start);
-            deadline = left > reserve ? left : reserve;
+            if (!await turns.WaitAsync(maxWait, cancellation).ConfigureAwait(false))
+            {
+                turns = _lastChance;
+                if (!await turns.WaitAsync(reserve / 2, cancellation).ConfigureAwait(false))
+                    return new RetryResult<T>.Unavailable(Unsent, Unreached: false, OutOfTime: true);
+            }
+            var left = deadline - time.GetElapsedTime(start);
+            deadline = left > reserve / 2 ? left : reserve / 2;
         }
         var running = call(deadline);
-        if (hasTurn) _ = HoldAsync(running);
+        _ = HoldAsync(turns, running);
         return await running.ConfigureAwait(false);
     }
 
-    /// <summary>Holds a turn until the work ends, or takes so much longer than usual that its node may hang.</summary>
-    private static async Task HoldAsync(Task work)
+    public void Dispose()
     {
-        var time = RealClock.Time;
+        _ordinary.Dispose();
+        _lastChance.Dispose();
+    }
+
+    /// <summary>Holds a turn until the work ends, or takes so much longer than usual that its node may hang.</summary>
+    private async Task HoldAsync(SemaphoreSlim turns, Task work)
+    {
         var start = time.GetTimestamp();
         do await Task.WhenAny(work, Task.Delay(Step, time)).ConfigureAwait(false);
         while (!work.IsCompleted && time.GetElapsedTime(start) < 3 * _usual);
-        Free.Release();
+        turns.Release();
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (time.GetElapsedTime(start) is var took && took < LongestUsual) _usual += (took - _usual) / 8;
     }

@@ -31,6 +31,12 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     public WorkLimit.Place? Place => place;
 
     /// <summary>
+    /// Whether the request keeps a lock or a silo alive. It then gets more memory from an exhausted budget, enough for
+    /// the membership table of a large cluster.
+    /// </summary>
+    public bool IsUrgent { get; set; }
+
+    /// <summary>
     /// Whether a budget that this request draws on is more than half used, so that others may soon be refused.
     /// </summary>
     public bool IsScarce => admission.IsScarce(_hasListingPermit);
@@ -67,7 +73,8 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         {
             if (_hasEnded) return false;
             // Large requests must not shut out small ones, whose memory is bounded by the number of permits.
-            if (_taken + needed <= EngineLimits.SmallValue) admission.Take(needed);
+            var small = IsUrgent ? Copies * EngineLimits.SentAtATime : EngineLimits.SmallValue;
+            if (_taken + needed <= small) admission.Take(needed);
             else if (!admission.TryTake(needed)) return false;
             _taken += needed;
             return true;

@@ -73,6 +73,7 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     {
         var room = engine.Admission.TryEnter(changeBytes, caller.Client, hasArrived: true);
         if (room is null && isUrgent) room = engine.Admission.TryEnterUrgent(changeBytes);
+        room?.IsUrgent = isUrgent;
         if (room is null || changeBytes is not { } bytes || room.TryTake(bytes)) return room;
         room.Dispose();
         return null;

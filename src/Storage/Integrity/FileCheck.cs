@@ -15,6 +15,8 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     private readonly SafeFileHandle _anchor =
         File.OpenHandle(PathOf(folder, "IDENTITY"), share: FileShare.ReadWrite | FileShare.Delete);
 
+    private readonly string _anchorPath = PathOf(folder, "IDENTITY");
+
     /// <summary>The log at the last check, and the number of commits that had begun by then.</summary>
     private (string? Path, long Bytes, long BegunCommits) _log;
 
@@ -24,7 +26,7 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>Checks that the database is still at its path. Cheap enough for each commit, on any thread.</summary>
     public void ThrowIfMoved()
     {
-        if (FileIdentity.HasLeft(_anchor, PathOf(folder, "IDENTITY"))) throw StoreErrors.Moved(folder.Path);
+        if (FileIdentity.HasLeft(_anchor, _anchorPath)) throw StoreErrors.Moved(folder.Path);
     }
 
     /// <exception cref="StoreException">The folder, or a file that cannot be written again, is gone.</exception>

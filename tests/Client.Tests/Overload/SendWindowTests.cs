@@ -96,6 +96,7 @@ public sealed class SendWindowTests
     public void A_full_window_holds_up_neither_another_node_nor_the_renewal_of_a_lock()
     {
         _ = Start(1000);
+        _ = Start(1000, new("get", Repetition.Read) { IsUrgent = true });
         Drain();
         _ = Start(1, Operation.Change("set", "locks/new/holder", Put(Condition.Absent), null));
         Assert.Equal(0, Unanswered);
@@ -123,6 +124,50 @@ public sealed class SendWindowTests
         window.Return(SendWindow.MinPlaces);
         var sizes = Enumerable.Range(0, 8).Select(_ => RoundTrip(window, i => i % 20 == 0 ? null : Done)).ToList();
         Assert.Equal(256, sizes.Max());
+    }
+
+    [Theory, InlineData(4, 256), InlineData(8, SendWindow.MinPlaces)]
+    public void A_constant_delay_keeps_the_window_small_only_if_it_endangers_the_deadline(int seconds, int size)
+    {
+        // This call never gets a turn, so the window stays in demand.
+        var window = new SendWindow(256, isFixed: false, _time);
+        while (window.TryEnter(0) > 0) continue;
+        _ = window.WaitAsync(0, TimeSpan.FromHours(1), TimeSpan.FromHours(2), isInDoubt: false, default);
+        window.Return(Window);
+        for (var trip = 0; trip < 8; trip++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(seconds));
+            RoundTrip(window, _ => Done, seconds);
+        }
+        Assert.Equal(size, RoundTrip(window, _ => Done, seconds));
+    }
+
+    [Fact]
+    public async Task The_calls_that_wait_at_a_hung_node_use_the_rest_of_their_time_at_another()
+    {
+        var calls = Start(Window + 10, new("get", Repetition.Read, TimeSpan.FromSeconds(2)), "A", "B");
+        _time.Advance(TimeSpan.FromSeconds(1.3));
+        foreach (var attempt in Drain()) attempt.Answer.SetResult(new Attempt<int>.Lost("no answer"));
+        for (var i = 0; i < calls.Length; i++) Assert.Equal("B", (await AnswerNextAsync(Done)).Node);
+        Assert.All(await Task.WhenAll(calls).Soon(), ended => Assert.Null(ended.Error));
+    }
+
+    [Fact]
+    public async Task A_single_call_that_is_refused_three_times_asks_for_another_gateway()
+    {
+        var hasMoved = false;
+        var attempts = 0;
+        var loop = new RetryLoop<string>(new(), TimeProvider.System, new UnshuffledRandom())
+        {
+            RefusesMost = _ => hasMoved = true,
+        };
+        var ended = await loop.RunAsync<int>(Set, ["the cluster"], (_, _, _) =>
+        {
+            attempts++;
+            return Task.FromResult(hasMoved ? Done : Overloaded);
+        }, default).Soon();
+        Assert.Null(ended.Error);
+        Assert.Equal(4, attempts);
     }
 
     [Fact]

@@ -50,6 +50,16 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
         Assert.True(Admission.Refused > refused);
     }
 
+    [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
+    public async Task A_node_without_free_memory_serves_a_large_membership_table(string door)
+    {
+        var table = new string('m', 30_000);
+        _others.Add(Admission.TryEnter(null)!);
+        _others[0].Take(node.Engine.Options.MaxRequestBytes);
+        await ClientOf(door).SetStringAsync($"cluster/{door}/members", table);
+        Assert.Equal(table, await ClientOf(door).GetStringAsync($"cluster/{door}/members"));
+    }
+
     [Fact]
     public async Task A_canceled_call_keeps_its_place_until_its_work_ends()
     {
