@@ -10,9 +10,9 @@ internal sealed class StoreCalls
     private const string Transport = "orleans";
 
     /// <summary>
-    /// The most calls in flight: as many as one node admits by default. They share a few connections.
+    /// The most calls in flight: nearly as many as three nodes admit by default. They share a few connections.
     /// </summary>
-    private const int InFlight = 1024;
+    private const int InFlight = 2560;
 
     /// <summary>
     /// The least time between two moves away from an overloaded gateway. The others may be no better.

@@ -43,6 +43,9 @@ internal sealed class WaitingCalls
     /// <summary>The wait from which the queue stands, unless a third of the call's time is less.</summary>
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(3);
 
+    /// <summary>How long a call counts as new.</summary>
+    private static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(500);
+
     /// <summary>
     /// For how long the queue stands after a caller has given up, which may be long before its deadline.
     /// </summary>
@@ -70,7 +73,7 @@ internal sealed class WaitingCalls
     /// <param name="needed">How long an attempt may take at present.</param>
     public WaitingCall? Take(TimeSpan now, TimeSpan needed)
     {
-        while (Next(now) is { } call)
+        while (Next(now, needed) is { } call)
         {
             call.Node.List!.Remove(call.Node);
             // If the deadline cut off the attempt, a change would end as unknown instead of not applied. A call that
@@ -97,14 +100,17 @@ internal sealed class WaitingCalls
         while (_byExpiry.Min is { } first && first.Expiry <= now) GiveUp(first, now);
     }
 
-    private WaitingCall? Next(TimeSpan now)
+    private WaitingCall? Next(TimeSpan now, TimeSpan needed)
     {
         if (_inDoubt.First is { } retry) return retry.Value;
         if (_byArrival.Last is not { } newest) return null;
         var first = _byExpiry.Min!;
+        if (now < _standsUntil || first.Node.List is null) return newest.Value;
         var waited = now - first.Since;
-        var stands = now < _standsUntil || first.Node.List is null || waited >= LongWait
-            || 3 * waited >= first.Deadline - first.Since;
-        return stands ? newest.Value : first;
+        if (waited < LongWait && 3 * waited < first.Deadline - first.Since) return first;
+
+        // A single burst has no new calls to favor. It stays in order while that can still complete all of it.
+        var isBurstOver = now - newest.Value.Since >= Fresh;
+        return isBurstOver && first.Deadline - now >= first.Reserve + needed ? first : newest.Value;
     }
 }

@@ -67,7 +67,9 @@ public sealed class SendWindowTests
     [Theory, InlineData(1, false, Window), InlineData(3, false, Window + 9), InlineData(0.1, true, Window + 9)]
     public async Task The_oldest_call_is_next_until_the_queue_stands(double seconds, bool oneGivesUp, int next)
     {
-        _ = Start(Window + 10);
+        _ = Start(Window + 9);
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        _ = Start(1);
         if (oneGivesUp)
         {
             using var impatient = new CancellationTokenSource();
@@ -75,9 +77,21 @@ public sealed class SendWindowTests
             await impatient.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.Soon());
         }
-        _time.Advance(TimeSpan.FromSeconds(seconds));
         Drain()[0].Answer.SetResult(Attempt<int>.NotServed("no majority", isOverloaded: false));
         Assert.Equal(next, (await NextAsync()).Call);
+    }
+
+    [Theory, InlineData(2, 2, true), InlineData(3, 3, false), InlineData(3, 7, true), InlineData(3, 8.8, false)]
+    public void A_long_queue_keeps_its_order_while_no_call_is_new_and_all_can_complete(
+        double lastArrival, double now, bool isInOrder)
+    {
+        var queue = new WaitingCalls();
+        WaitingCall[] calls = [Call(TimeSpan.Zero), Call(TimeSpan.FromSeconds(lastArrival))];
+        foreach (var call in calls) queue.Add(call);
+        Assert.Same(calls[isInOrder ? 0 : 1], queue.Take(TimeSpan.FromSeconds(now), TimeSpan.FromSeconds(0.5)));
+
+        static WaitingCall Call(TimeSpan since) =>
+            new(0, since, since + TimeSpan.FromSeconds(10), reserve: TimeSpan.FromSeconds(1));
     }
 
     [Fact]
