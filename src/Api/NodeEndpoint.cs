@@ -98,6 +98,8 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
             { Add: [], Remove: [] } => control.CancelChangeAsync(),
             var change => control.ChangeNodesAsync(change.Add, change.Remove),
         });
+        if (refusal is not null && UndecidedVoterChange.IsReportedBy(refusal))
+            return ResultMap.ProblemOf(new WriteResult.Unknown(refusal))! with { Detail = refusal };
         if (refusal is not null)
             return asked.Value!.Replace is null ? Problems.NotChanged(refusal) : Problems.NotReplaced(refusal);
         request.Context.Response.StatusCode = StatusCodes.Status204NoContent;

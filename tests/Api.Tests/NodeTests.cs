@@ -34,6 +34,15 @@ public sealed class NodeTests : ApiTest
         Assert.Contains("D is not", (await Node.SendAsync("POST", "/_/cluster?add=D")).IsProblem(409, "not-changed"));
     }
 
+    [Theory]
+    [InlineData("add=D"), InlineData("replace=C"), InlineData("cancel")]
+    public async Task A_change_of_nodes_that_may_still_take_effect_has_an_unknown_outcome(string query)
+    {
+        Control.Refusal = "No majority answered in time. The change may still take effect: try again.";
+        var answer = await Node.SendAsync("POST", $"/_/cluster?{query}");
+        Assert.Equal(Control.Refusal, answer.IsProblem(504, "outcome-unknown"));
+    }
+
     [Fact]
     public async Task An_unclear_change_of_nodes_starts_nothing()
     {

@@ -32,6 +32,27 @@ public sealed class NodeChanges : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
+    /// <summary>The second answer is that of release 0.8. After a refusal, kv would stop the new nodes.</summary>
+    [Theory]
+    [InlineData(409, "not-changed", "F is not running.", 1)]
+    [InlineData(409, "not-changed", "No majority answered in time. That may still take effect: try again.", 5)]
+    [InlineData(500, "internal", "An internal error.", 5)]
+    [InlineData(504, "outcome-unknown", "No majority answered in time.", 5)]
+    public async Task Only_a_definite_refusal_counts_as_one(int status, string type, string detail, int code)
+    {
+        var usual = _cluster.Fault;
+        _cluster.Fault = async context =>
+        {
+            await usual(context);
+            if (context.Request.Method != "POST") return true;
+            context.Response.StatusCode = status;
+            var problem = new { type = $"urn:orleanskv:{type}", title = type, status, detail };
+            await context.Response.WriteAsJsonAsync(problem, options: null, "application/problem+json");
+            return true;
+        };
+        Assert.Equal(code, await _terminal.RunAsync("node", "remove", "B"));
+    }
+
     [Theory]
     [InlineData("GET", "Interrupted before the change was requested.")]
     [InlineData("POST", "Interrupted. The cluster may still carry out the change")]

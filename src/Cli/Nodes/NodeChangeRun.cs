@@ -108,11 +108,15 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         _isRequested = true;
         var reply = await connection.Client.SendAsync(_cluster.Servers, change.Request, cancellation);
         if (reply.Succeeded) return;
+        var failure = StoreClient.FailureOf(reply);
+
+        // The new nodes must stay up if they may become voters. Release 0.8 reports an unknown outcome with a 409.
+        if (reply.Status >= 500 || UndecidedVoterChange.IsReportedBy(failure.Message))
+            throw new CliException(ExitCode.Unknown, $"{failure.Message} {MayContinue}");
         if (started.Count > 0) await _own!.StopAsync(started, isUnused: true);
         if (change.Replace is null && _cluster.Answers.Any(status => status is { Ready: true, Voters: null }))
             throw CliException.Usage(
                 "Some nodes run an older release, which cannot add or remove nodes: finish the upgrade first.");
-        var failure = StoreClient.FailureOf(reply);
         throw _cluster.Newest?.ChangeText() is { } other && !change.IsCancel
             ? CliException.Usage($"{failure.Message} {other}; 'kv node cancel' cancels that.")
             : failure;

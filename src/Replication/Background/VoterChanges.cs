@@ -22,18 +22,25 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     {
         var since = cluster.Time.GetTimestamp();
         var before = voters.Known;
+        VoterChangeResult? undecided = null;
         while (true)
         {
             // The operator may have given up during the pause, and canceled the change at another node (rule R163).
-            if (cluster.Pauses.HasResumed) return new(before?.Target ?? default, false, Refusals.Resumed.Reason, true);
+            if (cluster.Pauses.HasResumed)
+                return undecided ?? new(before?.Target ?? default, false, Refusals.Resumed.Reason, true);
             VoterChangeResult result;
             if (voters.Voting is not { } mine) result = await AskVoterAsync(change);
             else if (change is null) result = await CancelAsync(mine);
             else result = await BeginAsync(mine, change);
+            if (result.Refusal is null) return result;
+
             // A new configuration ends all streams, perhaps before the answer has arrived.
-            if (result.Refusal is not null && HasReplaced(change, before) is { } replaced) return replaced;
+            if (HasReplaced(change, before) is { } replaced) return replaced;
+
+            // Another voter may complete an earlier attempt, so a later refusal does not mean that nothing has begun.
+            if (UndecidedVoterChange.IsReportedBy(result.Refusal)) undecided = result;
             var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
-            if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return result;
+            if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return undecided ?? result;
             await cluster.Clock.PauseAsync(RetryPause, stop);
         }
     }
@@ -87,11 +94,12 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             return new(default, false, $"{self} belongs to no cluster yet: start all nodes, and try again.", true);
         if (cluster.Node.IsOutside)
             return new(known.Target, false, $"{self} is not a voter: ask one of {known.Target}.");
-        if (links.All.FirstOrDefault(link => link.IsVoting) is { } voter
-            && await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
+        if (links.All.FirstOrDefault(link => link.IsVoting) is not { } voter)
+            return new(known.Target, false, $"{self} has no vote, and no voter answers: start the other nodes.", true);
+        if (await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
-        return new(
-            known.Target, false, $"{self} has no vote, and no voter answers: start the other nodes.", MayPass: true);
+        var lost = UndecidedVoterChange.Message($"{self} passed the request to {voter.Node}, which did not answer.");
+        return new(known.Target, false, lost, MayPass: true);
     }
 
     /// <summary>
@@ -136,10 +144,10 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)
             return $"An older version began this change, so {outdated} must be up and upgraded first.";
-        var chosen = await succession.DecideAsync(mine, next, isAlone) ?? voters.Known;
-        if (next.Equals(chosen)) return null;
-        return mine.Equals(chosen)
-            ? $"No majority of {mine.Current} answered in time. The change may still take effect: try again."
+        var chosen = await succession.DecideAsync(mine, next, isAlone);
+        if (next.Equals(chosen ?? voters.Known)) return null;
+        return chosen is null || mine.Equals(chosen)
+            ? UndecidedVoterChange.Message($"No majority of {mine.Current} answered in time.")
             : ChangedMeanwhile;
     }
 }

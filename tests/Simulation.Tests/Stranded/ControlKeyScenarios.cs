@@ -19,7 +19,8 @@ internal static class ControlKeyScenarios
         (3, APolicyThatWasSetAgainStays), (3, AStrandedPolicyNeverHolds), (3, AStrandedExchangeNeverBegins),
         (3, ACanceledExchangeStaysCanceled), (3, AVoterThatWasAddedAgainStays), (2, AStrandedAdditionBlocksNoNewDisk),
         (3, ASlowPolicyLosesToALaterOne), (3, APausedNodeDropsItsCommands), (1, ARestartFinishesAClearFirst),
-        (3, AClearThatAListingShowedIsFinal),
+        (3, AClearThatAListingShowedIsFinal), (3, ARefusalDoesNotHideAProposal), (3, APauseDoesNotHideAProposal),
+        (3, AnUnansweredReplacementIsUnknown),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -274,6 +275,38 @@ internal static class ControlKeyScenarios
         stage.UntilVoters("AB");
         stage.Expect('B', X, 1);
     }
+
+    private static void ARefusalDoesNotHideAProposal(Stage stage) => InterruptAProposal(stage, () => stage.Crash("D"));
+
+    private static void APauseDoesNotHideAProposal(Stage stage) =>
+        InterruptAProposal(stage, () => stage['A'].Process!.Pause(6000));
+
+    private static void InterruptAProposal(Stage stage, Action interrupt)
+    {
+        stage.World.AddNodes(1);
+        stage.Pass(1000);
+        var key = ControlKeys.SuccessorOf(stage.Cluster);
+        stage.World.HidesChanges = true;
+        stage.World.Loses = sent => sent is PeerRequest.Protocol(Request.Accept);
+        Task<VoterChangeResult>? adding = null;
+        stage['A'].Process!.Run(
+            () => adding = stage['A'].Host!.ChangeVotersAsync(new(Add: Stage.Set("D")), TimeSpan.FromSeconds(8)));
+        stage.Until("A has stored the change", () => stage['A'].Disk.Content.Read(key)?.Entry?.Value is not null);
+        interrupt();
+        ExpectUnknown(stage.Ask('B', _ => adding!).Refusal);
+    }
+
+    private static void AnUnansweredReplacementIsUnknown(Stage stage)
+    {
+        stage['B'].LoseDisk();
+        stage.Start("B");
+        stage.Pass(1000);
+        stage.World.Loses = sent => sent is PeerRequest.ChangeVoters;
+        ExpectUnknown(stage.TryBegin('B', new(Replace: Stage.Set("B"))));
+    }
+
+    private static void ExpectUnknown(string? answer) =>
+        Expect(true, answer?.Contains("may still take effect"), $"'{answer}' is an unknown outcome");
 
     private static void StrandAChange(Stage stage, string voters)
     {

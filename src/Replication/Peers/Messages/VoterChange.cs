@@ -20,7 +20,7 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
 /// <param name="IsDone">
 /// Whether these are the voters already; otherwise, without a refusal, the change has begun.
 /// </param>
-/// <param name="Refusal">Why the change has not begun, and what to do.</param>
+/// <param name="Refusal">Why the change has not begun or its outcome is unknown, and what to do.</param>
 /// <param name="MayPass">Whether the same request may succeed later, for example once a node is up.</param>
 public sealed record VoterChangeResult(
     NodeSet Voters, bool IsDone = false, string? Refusal = null, bool MayPass = false);
