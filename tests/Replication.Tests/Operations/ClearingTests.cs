@@ -18,6 +18,19 @@ public sealed class ClearingTests
         Assert.True(_bench.Links.Count(link => link.Store.State.Epoch == 6) >= 2);
     }
 
+    /// <remarks>docs/internals/protocol/stranded.md, rule R166.</remarks>
+    [Fact]
+    public async Task A_higher_target_that_is_already_chosen_is_installed_before_the_answer()
+    {
+        var cluster = _bench.Cluster;
+        using var other = new KeyProposer(ControlKeys.ClearTarget, cluster);
+        var raise = ClearTarget.Raise(cluster.Ids.Next(), 3, cluster.StoreTime.OwnUnixNow);
+        await other.ProposeAsync(raise, cluster.Clock.Deadline).Soon();
+
+        Assert.IsType<WriteResult.Committed>(await RunAsync());
+        Assert.InRange(_bench.Links.Count(link => link.Store.State.Epoch == 3), 2, 3);
+    }
+
     [Fact]
     public async Task Repeated_inside_one_request_it_installs_the_same_number()
     {

@@ -46,7 +46,7 @@ internal static class ReplicationMutants
         Rare("a clear that was missed is not delivered", "AClearIsMissed",
             new(typeof(PeerCatchUp), "TryAsync", "await InstallAsync(epoch) && await pull()", "await pull()")),
         Rare("a clear, repeated, installs one epoch more", "AClearIsRepeated",
-            new(typeof(Clearing), "RunAsync", "new Request.InstallEpoch(next)", "new Request.InstallEpoch(next++)")),
+            new(typeof(Clearing), "RunAsync", "InstallEpoch(target)", "InstallEpoch(target++)")),
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(
             typeof(PeerCatchUp), "PullAsync", "if (asked is not PeerReply.Changes page) return false;",
             "await AdvanceAsync(until); if (asked is not PeerReply.Changes page) return false;")),

@@ -35,7 +35,7 @@ internal static class StrandedMutants
             new Edit(typeof(SettledReads), "GetAsync", "is { } held &&", "is { Span: < 0 } held &&")),
 
         Wrong("a clear is installed without being chosen", "AClearThatOneNodeInstalledIsFinished", new Edit(
-            typeof(Clearing), "RunAsync", "if (await ChooseAsync(next, deadline) is { } failure) return failure;", "")),
+            typeof(Clearing), "RunAsync", "await ChooseAsync(next, deadline)", "(next, default(WriteResult))")),
         Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
             typeof(ControlKeySettler), "LookAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
         Wrong("a listing shows a clear that no majority knows", "AClearThatAListingShowedIsFinal",

@@ -55,31 +55,35 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         if (cluster.Clock.IsPast(deadline) || abandoned.IsCancellationRequested)
             return new WriteResult.NotApplied("The request was not finished before its deadline.");
 
-        // Every try installs this same epoch. A higher one would also delete what was written after the clear (R24).
+        // Every try asks for this same epoch. A higher one would also delete what was written after the clear (R24).
         var next = (epoch ?? highest.Epoch) + 1;
 
         // An epoch spreads from any replica that has it. If only this node installed it, the store would be cleared
         // whenever this node returns. A chosen target is installed by the others in the meantime (rule R166).
-        if (await ChooseAsync(next, deadline) is { } failure) return failure;
+        var (target, failure) = await ChooseAsync(next, deadline);
+        if (failure is not null) return failure;
+
+        // Another clear may have chosen a higher target. Installed later, it would delete the writes after this answer.
         var installed = await RetryAsync(
-            () => AskAsync(new Request.InstallEpoch(next), RoundEnd(deadline)), deadline);
+            () => AskAsync(new Request.InstallEpoch(target), RoundEnd(deadline)), deadline);
         return installed is null ? Unfinished : new WriteResult.Committed(next, false);
     }
 
     /// <summary>Raises the target of the clears to an epoch.</summary>
-    /// <returns>Null once that target or a higher one is chosen; otherwise the result of the clear.</returns>
-    private async Task<WriteResult?> ChooseAsync(long epoch, Deadline deadline)
+    /// <returns>The chosen target, which may be higher; or else the result of the clear.</returns>
+    private async Task<(long Target, WriteResult? Failure)> ChooseAsync(long epoch, Deadline deadline)
     {
         var wasSent = false;
         while (true)
         {
             var raise = ClearTarget.Raise(cluster.Ids.Next(), epoch, cluster.StoreTime.Median.Earliest);
             var (result, chosen) = await proposer.ProposeAsync(ControlKeys.ClearTarget, raise, deadline);
-            if (ClearTarget.Of(chosen?.Value) >= epoch) return null;
+            var target = ClearTarget.Of(chosen?.Value);
+            if (target >= epoch) return (target, null);
 
             // Raising the target twice does no harm, so an attempt whose id the key has lost is simply repeated.
             wasSent |= result is WriteResult.Unknown;
-            if (result is not WriteResult.Unknown { IsForgotten: true }) return wasSent ? Unfinished : result;
+            if (result is not WriteResult.Unknown { IsForgotten: true }) return (0, wasSent ? Unfinished : result);
         }
     }
 
