@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Support;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 
@@ -122,6 +123,33 @@ public sealed class TransactionTests
             cluster.Disks["B"].Read(slot.SlotKey)?.Entry?.Value?.Bytes.Length == 0);
         Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", keys => [Put(0, keys.Sum(Number))]));
         Assert.Equal("2", await cluster.GetAsync("C", "x"));
+    }
+
+    [Fact]
+    public async Task An_exception_while_locking_fails_the_transaction_and_frees_its_keys()
+    {
+        await using var cluster = await HostCluster.FormedAsync("A");
+        var grains = new FakeGrains("A") { Works = true, IsOutOfMemory = true };
+        cluster["A"].Proposers.Attach(grains);
+        await Assert.ThrowsAsync<InsufficientMemoryException>(() => RunAsync(cluster, "A", _ => [Put(0, 1)]));
+        grains.IsOutOfMemory = false;
+        Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ => [Put(0, 2)]));
+    }
+
+    [Fact]
+    public async Task An_exception_while_releasing_loses_neither_the_slot_nor_the_writes()
+    {
+        await using var cluster = await HostCluster.FormedAsync("A");
+        var grains = new FakeGrains("A") { Works = true };
+        cluster["A"].Proposers.Attach(grains);
+        Assert.Equal(TransactionRules.Done, await RunAsync(cluster, "A", _ =>
+        {
+            grains.IsOutOfMemory = true;
+            return [Put(0, 1)];
+        }));
+        await Poll.UntilAsync("the slot is free", () => cluster["A"].Operations.Transactions.Slots.Users == 0);
+        cluster["A"].Proposers.Detach(grains);
+        Assert.Equal("1", await cluster.GetAsync("A", "x"));
     }
 
     private static long Number(KeyState key) => key.Value is null ? 0 : long.Parse(key.Value.Bytes.Span);

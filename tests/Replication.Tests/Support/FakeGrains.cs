@@ -10,7 +10,14 @@ internal sealed class FakeGrains(string silos) : IKeyGrains
 {
     private int _proposals;
 
-    public NodeSet ActiveSilos { get; set; } = NodeSet.Of(silos.Select(name => NodeId.Parse($"{name}")));
+    public NodeSet ActiveSilos
+    {
+        get => IsOutOfMemory ? throw new InsufficientMemoryException() : field;
+        set;
+    } = NodeSet.Of(silos.Select(name => NodeId.Parse($"{name}")));
+
+    /// <summary>Makes every search for a key's owner throw.</summary>
+    public bool IsOutOfMemory { get; set; }
 
     public TaskCompletionSource<ProposerCall> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

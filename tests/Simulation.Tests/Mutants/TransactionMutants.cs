@@ -62,8 +62,7 @@ internal static class TransactionMutants
         Wrong("a release ends any lock", "AReleaseEndsOnlyItsLock",
             new Edit(typeof(Batch), "Release", "Entry.Lock?.Execution != release.Execution", "Entry.Lock is null")),
         Wrong("a slot is reused before its keys are released", "ASlotKeepsItsRecord", new Edit(
-            typeof(GroupExecution), "FinishAsync", "(await ReleaseAllAsync(writes)).All(isReleased => isReleased)",
-            "await Task.FromResult(true)")),
+            typeof(GroupExecution), "FinishAsync", "ReleaseAllAsync(writes)", "Task.FromResult(new[] { true })")),
         Wrong("a new process does not release what its slot holds", "ANewProcessAdoptsItsSlots",
             new Edit(typeof(SlotPool), "AdoptAsync", "state.Record.Keys.Select(", "state.Record.Keys.Take(0).Select(")),
         Wrong("a new process uses a slot at the revision that it finds", "ANewProcessAdoptsItsSlots",

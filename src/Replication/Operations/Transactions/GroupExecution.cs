@@ -36,7 +36,7 @@ internal sealed class GroupExecution(
     public async Task RunAsync(Deadline deadline)
     {
         cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
-        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
+        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
         var decided = new List<GroupMember>();
         WriteResult? result = null;
         try
@@ -102,8 +102,22 @@ internal sealed class GroupExecution(
         Array.Resize(ref _locks, group.Keys.Count);
         _missing = group.Keys.Count - held;
         _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
+        for (var i = held; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
         return _locked.Task;
+    }
+
+    /// <summary>Locks a key, and passes an exception to the execution, which would otherwise wait forever.</summary>
+    private async Task<Proposed> LockOrFailAsync(int index, Deadline deadline)
+    {
+        try
+        {
+            return await LockAsync(index, deadline);
+        }
+        catch (Exception e)
+        {
+            _locked.TrySetException(e);
+            throw;
+        }
     }
 
     private async Task<Proposed> LockAsync(int index, Deadline deadline)
@@ -142,7 +156,7 @@ internal sealed class GroupExecution(
     private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
-        var (revision, hasWon) = await slots.DecideAsync(slot.Execution, record, end);
+        var (revision, hasWon) = await slots.GiveBackOnErrorAsync(slot, slots.DecideAsync(slot.Execution, record, end));
 
         // The commit may be chosen. Releasing the keys without their writes could lose a part of it (rule R92).
         if (hasWon is null && writes.Count > 0)
@@ -166,16 +180,19 @@ internal sealed class GroupExecution(
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
-        slots.GiveBack(slot, (await slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline))
-            .Revision);
+        var aborting = slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline);
+        slots.GiveBack(slot, (await slots.GiveBackOnErrorAsync(slot, aborting)).Revision);
     }
 
     /// <summary>
     /// Releases the keys, and then frees the slot of the commit record. Reusing it sooner could lose committed writes
     /// (rule R94).
     /// </summary>
-    private async Task FinishAsync(Dictionary<Key, LockedWrite> writes, long revision) =>
-        slots.GiveBack(slot, (await ReleaseAllAsync(writes)).All(isReleased => isReleased) ? revision : 0);
+    private async Task FinishAsync(Dictionary<Key, LockedWrite> writes, long revision)
+    {
+        var released = await slots.GiveBackOnErrorAsync(slot, ReleaseAllAsync(writes));
+        slots.GiveBack(slot, released.All(isReleased => isReleased) ? revision : 0);
+    }
 
     private Task<bool[]> ReleaseAllAsync(Dictionary<Key, LockedWrite> writes) =>
         Task.WhenAll(group.Keys.Select((key, i) => ReleaseAsync(key, _locks[i], writes.GetValueOrDefault(key))));

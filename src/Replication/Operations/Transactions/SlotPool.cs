@@ -43,7 +43,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
             slot = _free[^1];
             _free.RemoveAt(_free.Count - 1);
         }
-        var revision = slot.Revision != 0 ? slot.Revision : await AdoptAsync(slot, deadline);
+        var revision = slot.Revision;
+        if (revision == 0) revision = await GiveBackOnErrorAsync(new(slot, turn), AdoptAsync(slot, deadline));
         var lease = new SlotLease(slot with { Revision = revision }, turn);
         if (revision != 0) return lease;
         GiveBack(lease, 0);
@@ -56,6 +57,22 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     {
         lock (_free) _free.Insert(revision == 0 ? 0 : _free.Count, lease.Execution with { Revision = revision });
         lease.Turn.Dispose();
+    }
+
+    /// <summary>
+    /// Awaits work on a lent slot. If it throws, as when memory runs out, the slot returns with unknown content.
+    /// </summary>
+    public async Task<T> GiveBackOnErrorAsync<T>(SlotLease lease, Task<T> work)
+    {
+        try
+        {
+            return await work;
+        }
+        catch
+        {
+            GiveBack(lease, 0);
+            throw;
+        }
     }
 
     /// <summary>Ends an execution of this node: commits it, or with an empty record aborts it.</summary>
@@ -93,7 +110,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         if (await EnterAsync(cluster.Clock.Deadline) is not { } turn) return;
         bool isFree;
         lock (_free) isFree = _free.RemoveAll(free => free.Slot == slot.Slot) > 0;
-        if (isFree) GiveBack(new(slot, turn), await AdoptAsync(slot, cluster.Clock.Deadline));
+        var lease = new SlotLease(slot, turn);
+        if (isFree) GiveBack(lease, await GiveBackOnErrorAsync(lease, AdoptAsync(slot, cluster.Clock.Deadline)));
         else turn.Dispose();
     }
 
