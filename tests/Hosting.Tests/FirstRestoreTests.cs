@@ -5,6 +5,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Stores;
 using static OrleansKv.TestKit.Stores.BackupFiles;
 
 namespace OrleansKv.Hosting.Tests;
@@ -136,6 +137,33 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         Assert.Empty(Directory.GetDirectories(_folder["A"]));
         using var store = await OpenAsync(A, _backup);
         Assert.Equal(3, store.Count);
+    }
+
+    [UnixFact]
+    public async Task A_used_store_that_a_damaged_log_makes_look_new_is_not_replaced()
+    {
+        Guid disk;
+        using (var used = await OpenAsync(A, restore: null))
+        {
+            disk = used.Identity.DiskId;
+            used.Put(Samples.Key(1), Samples.Accepted(1, "acknowledged"));
+
+            // The files as a crash leaves them: a clean stop would flush the log.
+            Directory.CreateDirectory(_folder["crashed/store"]);
+            foreach (var file in Directory.GetFiles(_folder["A/store"]).Append(_folder["A/store.mark"]))
+                File.Copy(file, file.Replace(_folder["A"], _folder["crashed"]));
+        }
+        Directory.Delete(_folder["A"], recursive: true);
+        Directory.Move(_folder["crashed"], _folder["A"]);
+        foreach (var log in Directory.GetFiles(_folder["A/store"], "*.log"))
+        {
+            await using var damaged = File.OpenWrite(log);
+            await damaged.WriteAsync(new byte[16]);
+        }
+
+        using var store = await OpenAsync(A, _backup);
+        Assert.Equal(disk, store.Identity.DiskId);
+        Assert.NotNull(store.Loss);
     }
 
     private NodeOptions Options(NodeId node, string? restore) =>

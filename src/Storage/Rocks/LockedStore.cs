@@ -107,7 +107,9 @@ public sealed class LockedStore : IDisposable
         {
             Origin = state.Origin,
             IsUnused = _isDatabase && state is { Configuration: null, Loss: null }
-                && state.LastChange == (state.Origin?.Rows ?? 0),
+                && state.LastChange == (state.Origin?.Rows ?? 0)
+                // A store whose first log is damaged looks new. Only the mark shows that it had commits.
+                && StoreOpening.LossBeside(_folder.Path, _meta) is null,
         };
     }
 

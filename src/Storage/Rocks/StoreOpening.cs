@@ -196,10 +196,24 @@ internal static class StoreOpening
         }
     }
 
+    /// <summary>The loss that the sync mark records or reveals; null if there is none. Writes nothing.</summary>
+    public static string? LossBeside(string folder, StoredMeta meta)
+    {
+        try
+        {
+            var (found, loss) = SyncMark.Peek(folder, meta.Identity.DiskId);
+            return loss ?? LossOf(found, meta.State);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return LossOf(null, meta.State);
+        }
+    }
+
     /// <summary>
     /// Compares the database with its sync mark, and describes a possible loss of commits; null if there is none.
     /// </summary>
-    internal static string? LossOf(SyncMarkState? mark, CommittedState state)
+    private static string? LossOf(SyncMarkState? mark, CommittedState state)
     {
         // Without the mark, lost commits could not be told from a write that a crash cut short.
         if (mark is not { } seen)

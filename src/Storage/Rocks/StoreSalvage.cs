@@ -134,7 +134,8 @@ public sealed class StoreSalvage : IDisposable
                 && StoreOpening.Inspect(_folder, StoreOptions.Default) is not null;
             database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });
             meta = TryLoad(database, out loss);
-            if (meta is not null && (loss = meta.State.Loss ?? LossBeside(meta)) is null) return database;
+            if (meta is not null && (loss = meta.State.Loss ?? StoreOpening.LossBeside(_folder, meta)) is null)
+                return database;
         }
         catch (StoreException e)
         {
@@ -142,19 +143,6 @@ public sealed class StoreSalvage : IDisposable
         }
         database?.Dispose();
         return null;
-    }
-
-    private string? LossBeside(StoredMeta meta)
-    {
-        try
-        {
-            var (found, loss) = SyncMark.Peek(_folder, meta.Identity.DiskId);
-            return loss ?? StoreOpening.LossOf(found, meta.State);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return StoreOpening.LossOf(null, meta.State);
-        }
     }
 
     private static StoredMeta? TryLoad(RocksDatabase database, out string? why)
