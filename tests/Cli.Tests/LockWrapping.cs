@@ -222,6 +222,51 @@ public class LockWrapping
         Assert.Equal("ran\n", await OutputAsync(cluster, Script));
     }
 
+    [ProgramFact("setsid")]
+    public async Task The_guard_ends_a_descendant_in_another_group_when_the_group_of_kv_is_killed()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), "sleep 4; echo ran; kill -9 -$1; sleep 20; echo unlocked");
+        const string Script = "setsid \"$@\" lock job -- sh -c 'timeout 600 sh job $PPID; echo next' 2>/dev/null &";
+        Assert.Equal("ran\n", await OutputAsync(cluster, Script));
+    }
+
+    [LinuxFact]
+    public async Task A_command_that_a_broken_pipe_ends_leaves_no_worker_without_the_lock()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = "\"$@\" lock job -- sh -c '(sleep 20; echo unlocked) & kill -PIPE $$'; echo $?";
+        Assert.Equal("141\n", await OutputAsync(cluster, Script));
+    }
+
+    /// <summary>The job keeps replacing its one worker, so every list of its processes is outdated.</summary>
+    [LinuxFact]
+    public async Task A_lost_lock_also_ends_a_child_that_is_forked_while_the_job_is_killed()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            trap '' TERM; "$@" del locks/job/holder >/dev/null
+            while [ -p f ]; do (read x <f; echo unlocked) & kill -9 $last && wait $last; last=$!; done
+            """);
+        const string Script = "mkfifo f; \"$@\" lock job -- sh job \"$@\" 2>/dev/null; echo $?; echo 1<>f";
+        Assert.Equal("75\n", await OutputAsync(cluster, Script));
+    }
+
+    /// <summary>Without its capability to kill, root cannot signal another user's job, as with sudo.</summary>
+    [RootFact]
+    public async Task A_lost_lock_names_the_processes_that_kv_may_not_end()
+    {
+        await using var cluster = await StoreCluster.StartAsync();
+        const string Script = """
+            mkfifo id
+            setpriv --bounding-set -kill --inh-caps -kill "$@" lock job -- \
+              setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' >id 2>errors &
+            read job <id; "$@" del locks/job/holder >/dev/null
+            wait $!; code=$?; kill $job; sed "s/$job/JOB/" errors; echo $code
+            """;
+        Assert.EndsWith("still run without the lock: JOB.\n75\n", await OutputAsync(cluster, Script));
+    }
+
     [LinuxFact]
     public async Task The_CA_can_come_from_a_pipe()
     {

@@ -79,13 +79,4 @@ public sealed class SudoTests : IDisposable
 
     private async Task<string> ShellAsync(string script) =>
         Succeeded(await ProgramRun.EndAsync(new("sh", ["-ec", script]) { WorkingDirectory = _folder.Path }));
-
-    private sealed class RootFactAttribute : TierFactAttribute
-    {
-        public RootFactAttribute() : base(2)
-        {
-            if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/bin/setpriv"))
-                Skip = "Only root can act as another user, with setpriv.";
-        }
-    }
 }

@@ -52,16 +52,19 @@ internal sealed class LockRun(Terminal terminal, IKeyValueClient client, string 
         var isLost = lease.Lost.IsCancellationRequested;
         if (!isLost && await _tree!.WasInterruptedAsync(await exit))
             isLost = !await WaitForLeftoversAsync(guard, windDown, lease.Lost);
-        var ending = isLost ? _tree!.EndAsync(windDown) : Task.CompletedTask;
+        var ending = isLost ? _tree!.EndAsync(windDown) : null;
         // Stop the guard process without waiting, since it would only send the signal again.
-        isLost |= await guard.DismissAsync();
-        await ending;
-        return isLost ? throw Lost(lease, " The command was ended.") : (await exit).Code;
+        if (await guard.DismissAsync()) ending ??= _tree!.EndAsync(windDown);
+        if (ending is null) return (await exit).Code;
+        var survivors = await ending;
+        if (survivors.Count == 0) throw Lost(lease, " The command was ended.");
+        var ids = string.Join(", ", survivors);
+        throw Lost(lease, $" These processes could not be ended, and still run without the lock: {ids}.");
     }
 
     /// <summary>
-    /// Waits until the command exits or the lock is lost. Meanwhile, reports the command's orphans to the guard, which
-    /// could not find them after kv has been killed.
+    /// Waits until the command exits or the lock is lost. Meanwhile, reports the processes that the guard
+    /// could not find after kv has been killed.
     /// </summary>
     private async Task WaitForExitAsync(Task exit, LockGuard guard, CancellationToken lost)
     {

@@ -17,6 +17,9 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     /// <summary>How long kv's handler may lag behind a command that the same signal has ended.</summary>
     private static readonly TimeSpan SignalLag = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long SIGKILL is repeated. A process of another user, as under sudo, never receives it.</summary>
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>The start time of each known process by its id, to detect an id that has been reused.</summary>
     private readonly Dictionary<int, string?> _members = new() { [root] = null };
 
@@ -90,7 +93,7 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     {
         if (OperatingSystem.IsWindows()) return false;
         if (!_isStopping && earlier is not null && Running().Count > 0) await Task.Delay(SignalLag, time);
-        var wasKilled = earlier is not null && exit.KilledBy is not (null or Signal.BrokenPipe);
+        var wasKilled = earlier is not null && exit.KilledBy is not null;
         return wasKilled || _isStopping || (_isSignaled && exit.Code != 0);
     }
 
@@ -103,8 +106,7 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     {
         lock (_askedToStop)
         {
-            var running = Running();
-            if (running.Count == 0) running = Running(); // one may have forked and exited during the first listing
+            var running = Remaining();
             var spared = new HashSet<int>();
             foreach (var member in running)
                 if (spared.Contains(member.Parent) || !_askedToStop.Add(member.Identity)) spared.Add(member.Id);
@@ -113,11 +115,21 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
         }
     }
 
-    /// <summary>Lists the command, followed by the orphans that kv has adopted. Empty except on Linux.</summary>
-    public IReadOnlyList<(int Id, string Began)> Roots() => earlier is null
-        ? []
-        : [.. FromProc().Where(p => p.Parent == Environment.ProcessId && (p.Id == root || IsAdopted(p)))
-            .OrderBy(p => p.Id != root).Select(p => p.Identity)];
+    /// <summary>
+    /// Lists the command, followed by the orphans that kv has adopted, and the descendants that a SIGKILL to kv's
+    /// process group would orphan. Empty except on Linux.
+    /// </summary>
+    public IReadOnlyList<(int Id, string Began)> Roots()
+    {
+        if (earlier is null) return [];
+        var children = FromProc().ToLookup(p => p.Parent);
+        var tree = children[Environment.ProcessId].Where(p => p.Id == root || IsAdopted(p))
+            .OrderBy(p => p.Id != root).ToList();
+        for (var i = 0; i < tree.Count; i++) tree.AddRange(children[tree[i].Id].Except(tree).ToArray());
+        return [.. tree.Where(p => p.Parent == Environment.ProcessId || HasLeftGroup(p)).Select(p => p.Identity)];
+
+        static bool HasLeftGroup(Row p) => GroupOf(p.Id) != GroupOf(p.Parent) && SessionOf(p.Id) == SessionOf(0);
+    }
 
     /// <summary>
     /// Adds a process that cannot be found through its parent. If the command still runs, it must be added first.
@@ -132,19 +144,32 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     }
 
     /// <summary>Sends SIGTERM to all processes, and SIGKILL to those still running after the given time.</summary>
-    public async Task EndAsync(TimeSpan windDown)
+    /// <returns>The ids of the processes that could not be ended.</returns>
+    public async Task<IReadOnlyList<int>> EndAsync(TimeSpan windDown)
     {
         if (OperatingSystem.IsWindows())
         {
             Signal.Send(root, Signal.Kill);
-            return;
+            return [];
         }
         var start = time.GetTimestamp();
         foreach (var member in Running()) Signal.Send(member.Id, Signal.Terminate);
         while (Running().Count > 0 && time.GetElapsedTime(start) + PollInterval < windDown)
             await Task.Delay(PollInterval, time);
-        foreach (var member in Running()) Signal.Send(member.Id, Signal.Kill);
+
+        // A process can fork between the listing and its signal.
+        start = time.GetTimestamp();
+        while (Remaining() is [_, ..] running)
+        {
+            foreach (var member in running) Signal.Send(member.Id, Signal.Kill);
+            await Task.Delay(PollInterval, time);
+            if (time.GetElapsedTime(start) > KillTimeout) return Remaining().ConvertAll(member => member.Id);
+        }
+        return [];
     }
+
+    /// <summary>Lists the running processes, again if there are none: one may have forked and exited.</summary>
+    private List<Row> Remaining() => Running() is [_, ..] running ? running : Running();
 
     /// <returns>
     /// The running processes, parents first, so that a shell is signaled before it can see its child exit
