@@ -37,6 +37,17 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_empty_record_is_missing_only_if_the_backup_has_a_state()
+    {
+        var empty = new Value("{}"u8.ToArray(), StateHead.EmptyMediaType);
+        await _cluster.SetAsync("u/empty", empty);
+        await _cluster.SetAsync("u/placeholder", StateHead.Placeholder);
+        await _cluster.RunAsync("backup", File, "--force");
+        await _cluster.SetAsync("u/c", empty);
+        Assert.Equal((0, "created  u/c\n"), await RestoreAsync("--prefix u/"));
+    }
+
+    [Fact]
     public async Task What_a_client_writes_after_the_comparison_is_kept()
     {
         _cluster.Fault = async context =>

@@ -225,7 +225,7 @@ internal sealed class PartialRestore(
         if (found is null) return (Fate.Missing, Condition.Absent);
         var ((_, value, expiry), current, unchanged) = (line.Entry, found.Value, Condition.At(found.Revision));
         if (line.IsHead) return (SequenceKeys.Advances(value, current) ? Fate.Behind : Fate.Same, unchanged);
-        if (StateHead.IsNoState(current)) return (Fate.Missing, unchanged);
+        if (StateHead.IsNoState(current)) return (StateHead.IsNoState(value) ? Fate.Same : Fate.Missing, unchanged);
         var isSame = current.Equals(value);
         if (LargeStateRestore.HeadOf(value) is { } saved && LargeStateRestore.HeadOf(current) is { } head
             && (saved.Length, saved.Checksum) == (head.Length, head.Checksum))
