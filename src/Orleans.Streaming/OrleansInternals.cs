@@ -17,6 +17,7 @@ internal sealed class OrleansInternals : IConfigurationValidator
     private const string Class = "StreamConsumerExtension";
     private const string ObserversField = "allStreamObservers";
     private const string Agent = "PersistentStreamPullingAgent";
+    private const string Producer = "IStreamProducerExtension";
     private const string PubSubField = "pubSub";
     private const string Table = "ImplicitStreamSubscriberTable";
     private const string Runtime = "IStreamProviderRuntime";
@@ -37,6 +38,7 @@ internal sealed class OrleansInternals : IConfigurationValidator
         ("DeliveryToken", "Token", "StreamSequenceToken"),
         ("StartPositionToken", "StartPosition", "StreamSubscriptionStartPosition"),
         (Agent, PubSubField, "IStreamPubSub"),
+        (Producer, "AddSubscriber", "GuidId, QualifiedStreamId, GrainId, String, CancellationToken"),
         (Table, ".ctor", "GrainBindingsResolver, IEnumerable`1, IServiceProvider"),
         (Runtime, "PubSub", "StreamPubSubType"),
     ];
@@ -77,6 +79,11 @@ internal sealed class OrleansInternals : IConfigurationValidator
     /// <summary>Makes a pulling agent look up subscribers in the result of <see cref="NewPubSub"/>.</summary>
     public static void SetPubSub(IGrainContext agent, object pubSub) =>
         Find(Agent)!.GetField(PubSubField, Any)!.SetValue(agent, pubSub);
+
+    /// <summary>Adds a subscriber to a pulling agent, which ignores it unless it has looked up the stream.</summary>
+    public static Task AddSubscriberAsync(IGrainContext agent, PubSubSubscriptionState added) =>
+        (Task)Find(Producer)!.GetMethod("AddSubscriber")!
+            .Invoke(agent, [added.SubscriptionId, added.Stream, added.Consumer, null, CancellationToken.None])!;
 
     /// <param name="find">Returns the type of a name, or null.</param>
     /// <exception cref="OrleansConfigurationException">Something is missing or has changed.</exception>

@@ -81,6 +81,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
 
     public SubscriberClasses Classes { get; }
 
+    public required ImplicitRecipients Recipients { get; init; }
+
     public ILogger Log { get; }
 
     /// <summary>The backlog as of the last tick. Any thread may read it.</summary>
@@ -191,6 +193,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         if (page.To == page.From) return [];
         (_head, _looksLeft) = (Math.Max(_head, page.To - 1), Looks);
         if (page.Batches is [.., { Stored.SentAt: var sent }]) _readUntil = sent > 0 ? sent : Cache.Now;
+        await Recipients.AttachAsync(page, Cache.Subscriptions);
         return Cache.Offer(page);
     }
 
@@ -256,6 +259,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         }
         if (Cache.HasStarted || _head == 0) return Cache.HasStarted;
         await Store.LoadCheckpointAsync(cancellation);
+        await Classes.RefreshAsync(isForced: true, cancellation); // a restore may have brought absent classes
         Cache.Start(Store.Checkpoint);
         _savedEnd = Cache.End;
         return true;

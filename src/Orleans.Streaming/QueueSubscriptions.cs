@@ -31,6 +31,10 @@ internal sealed class QueueSubscriptions(ILogger log)
     public StreamCursor? Find(StreamId stream, Guid subscription) =>
         _streams.GetValueOrDefault(stream)?.Attached.GetValueOrDefault(subscription);
 
+    /// <summary>Whether a lookup of the stream's subscribers is in progress, or has to be repeated.</summary>
+    public bool AwaitsLookup(StreamId id) => _streams.TryGetValue(id, out var stream)
+        && (stream.Parked.ContainsKey(Guid.Empty) || stream.Cursors.Any(cursor => cursor.Subscription is null));
+
     /// <summary>Whether a stream is backing off after a failed lookup of its subscribers.</summary>
     public bool IsPaused(StreamId stream, long now) =>
         // Ignore a pause beyond the maximum: it means that the clock was set back.

@@ -103,7 +103,10 @@ internal sealed class StreamAdapter(string name, IQueues queues, IServiceProvide
         if (_readers.TryGetValue(queue, out var reader) && !reader.HasEnded) return reader;
         reader = new(
             services.GetRequiredKeyedService<StoredQueues>(name), (int)queue.GetNumericId(), new(name, services),
-            _classes!, _serializer, _log);
+            _classes!, _serializer, _log)
+        {
+            Recipients = new(name, _classes!, services),
+        };
         var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
         OrleansInternals.SetPubSub(agent, _pubSub!);
         services.GetRequiredService<AgentCalls>().Add(agent, reader);

@@ -10,6 +10,8 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
 {
     private readonly StoredQueues _queues = services.GetRequiredKeyedService<StoredQueues>(provider);
     private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
+    private readonly ImplicitRecipients _recipients =
+        new(provider, services.GetRequiredService<IClusterManifestProvider>(), services);
 
     public IAsyncEnumerable<StreamDeadLetter> ListAsync(CancellationToken cancellationToken = default) =>
         _queues.Store.ListAsync(_queues.DeadLetters, cancellationToken).Select(entry =>
@@ -60,8 +62,7 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
     private async Task<bool> IsSubscribedAsync(StoredLetter letter)
     {
         if (Consumer.IsImplicit(letter.Subscription))
-            return services.GetRequiredService<IClusterManifestProvider>().Current.AllGrainManifests
-                .Any(silo => silo.Grains.ContainsKey(letter.Subscriber.Type));
+            return await _recipients.FindAsync(letter.Batch.StreamId, letter.Subscription) is not null;
         var streams = (IStreamSubscriptionManagerRetriever)services.GetRequiredKeyedService<IStreamProvider>(provider);
         return streams.GetStreamSubscriptionManager() is { } manager
             && (await manager.GetSubscriptions(provider, letter.Batch.StreamId))

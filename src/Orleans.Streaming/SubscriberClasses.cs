@@ -81,13 +81,17 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
 
     /// <summary>Loads and stores the classes, if the silos have changed or some time has passed.</summary>
     /// <exception cref="OrleansException">The keys cannot be read.</exception>
-    public async ValueTask RefreshAsync(CancellationToken cancellation)
+    public ValueTask RefreshAsync(CancellationToken cancellation) => RefreshAsync(isForced: false, cancellation);
+
+    /// <inheritdoc cref="RefreshAsync(CancellationToken)"/>
+    /// <param name="isForced">Whether to load them even if that was done a moment ago.</param>
+    public async ValueTask RefreshAsync(bool isForced, CancellationToken cancellation)
     {
-        if (IsFresh) return;
+        if (IsFresh && !isForced) return;
         await _refreshing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            if (!IsFresh) _last = await SynchronizeAsync(cancellation).ConfigureAwait(false);
+            if (isForced || !IsFresh) _last = await SynchronizeAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Streams;
 using OrleansKv.Streaming;
 
@@ -89,6 +90,55 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         Assert.Null(await Store().GetAsync(ClassKey, default));
     }
 
+    [Fact]
+    public async Task A_letter_is_not_resent_to_a_class_that_no_longer_subscribes()
+    {
+        await StoreLettersAsync([FailingAt("1")]);
+        await RestartAsync(silo => silo.Services.AddSingleton<IGrainPropertiesProvider, NoBindings>());
+        var letters = Running.Services.GetRequiredKeyedService<IStreamDeadLetters>(Inbox.Provider);
+        var letter = await letters.ListAsync().SingleAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => letters.ResendAsync(letter.Id));
+        Assert.Single(await letters.ListAsync().ToListAsync());
+    }
+
+    [Fact]
+    public async Task A_resent_letter_reaches_a_removed_class_that_has_returned_to_a_stream_in_use()
+    {
+        Inbox[] inboxes = [.. Enumerable.Range(0, 16).Select(_ => FailingAt("1"))];
+        await StoreLettersAsync(
+            inboxes, silo => silo.Services.Configure<OrleansKvStreamOptions>(Inbox.Provider, o => o.QueueCount = 8));
+        await RestartAsRemovedAsync();
+        await SendAsync(inboxes, "dropped");
+        await UntilAllQueuesAreDeliveredAsync();
+
+        // The queues that do not move to this silo have looked up their subscribers without it.
+        foreach (var inbox in inboxes) inbox.Handle = _ => Task.CompletedTask;
+        await StartSiloAsync(silo => silo.AddOrleansKvStreams(Inbox.Provider));
+        var classes = new SubscriberClasses(Store(), Running.Services, Log);
+        await Poll.UntilAsync("the class is back", () => classes.IsPresent(GrainType.Create("listener")));
+        var letters = Running.Services.GetRequiredKeyedService<IStreamDeadLetters>(Inbox.Provider);
+        await foreach (var letter in letters.ListAsync()) Assert.True(await letters.ResendAsync(letter.Id));
+        await UntilAllQueuesAreDeliveredAsync();
+        Assert.All(inboxes, inbox => Assert.Equal(["1"], inbox.Events.Distinct()));
+    }
+
+    /// <summary>A restore into running silos writes the key of the class before the head of the queue.</summary>
+    [Fact]
+    public async Task A_key_that_is_restored_into_a_running_silo_keeps_the_restored_events()
+    {
+        await RestartAsync();
+        await new SubscriberClasses(Store(), Running.Services, Log).RefreshAsync(default);
+        var saved = await Store().GetAsync(ClassKey, default);
+        await RestartAsRemovedAsync();
+        await Poll.UntilAsync("the reader has loaded the classes, and looks for the head", () => Cluster.Requests
+            .Select(request => $"{request}").SkipWhile(request => !request.Contains("subscribers"))
+            .Any(request => request.Contains("sequences") && !request.Contains("watch")));
+
+        await Store().SetAsync(ClassKey, saved!.Value, null, default);
+        await SendAsync([new()], "1");
+        await UntilAllAreReadAsync(lagging: 1);
+    }
+
     private static void WithoutListener(ISiloBuilder silo) =>
         silo.Services.PostConfigure<GrainTypeOptions>(o => o.Classes.Remove(typeof(Listener)));
 
@@ -96,5 +146,37 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
     {
         foreach (var item in events)
             await Task.WhenAll(inboxes.Select(inbox => inbox.Implicit(Grains).OnNextAsync(item)));
+    }
+
+    private async Task StoreLettersAsync(Inbox[] failing, Action<ISiloBuilder>? configure = null)
+    {
+        Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(100);
+        await RestartAsync(configure);
+        await SendAsync(failing, "1");
+        await UntilAllQueuesAreDeliveredAsync();
+        Agent = _ => { };
+    }
+
+    private async Task RestartAsRemovedAsync()
+    {
+        await Running.StopAsync().Soon();
+        await Store().DeleteAsync(ClassKey, null, default);
+        Cluster.Requests.Clear();
+        await RestartAsync(WithoutListener);
+    }
+
+    private Task<TimeSpan> UntilAllQueuesAreDeliveredAsync() => Poll.UntilAsync("no event waits", async () =>
+        (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/")).Sum(
+            stored => QueueCheckpoint.Parse(stored.Value!).Next - 1)
+        == (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count);
+
+    /// <summary>Takes the implicit subscriptions from all classes.</summary>
+    private sealed class NoBindings : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+        {
+            foreach (var name in properties.Keys.Where(name => name.StartsWith("binding.", StringComparison.Ordinal)))
+                properties.Remove(name);
+        }
     }
 }
