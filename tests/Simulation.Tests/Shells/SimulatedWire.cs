@@ -180,11 +180,7 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             reply(new PeerReply.Unreachable("It is lost."));
             return;
         }
-        if (world.DelaysReply?.Invoke(request) is > 0 and var delay)
-        {
-            self.Answer(request, answer => process.Schedule(delay, () => reply(answer)));
-            return;
-        }
+        var delay = world.DelaysReply?.Invoke(request) ?? 0;
         var key = ((request as PeerRequest.Protocol)?.Request as Request.OfKey)?.Key;
         if (request is PeerRequest.Protocol asked) world.Note(key, $"{node.Id} is asked: {asked.Request}");
         self.Answer(request, answer =>
@@ -194,9 +190,10 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
                 if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
-            reply(answer is PeerReply.Heads heads && node.Release.DiskLevel is { } level
-                ? heads with { Level = level }
-                : answer);
+            if (answer is PeerReply.Heads heads && node.Release.DiskLevel is { } level)
+                answer = heads with { Level = level };
+            if (delay > 0) process.Schedule(delay, () => reply(answer));
+            else reply(answer);
         });
     }
 }
