@@ -44,7 +44,13 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     public Action<KeyHistory> Reading()
     {
         var (newest, oldest) = (_acknowledged, _purgedBelow);
-        return shown => _checks.Add(chosen => Check(chosen, shown, newest, oldest));
+        return shown =>
+        {
+            var answeredAt = world.Stamp();
+            _checks.Add(chosen => Check(chosen, shown, newest, oldest));
+            if (shown.Revisions is [var current, ..])
+                _checks.Add(chosen => CheckExpiries(chosen, current.Revision, answeredAt));
+        };
     }
 
     /// <summary>A watch that began before the first change must have received each one, or a gap for it.</summary>
@@ -70,15 +76,21 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     public void Judge()
     {
         var chosen = world.Witness.Changes(key).ToArray();
-        foreach (var (i, change) in chosen.Index())
-            if (KindOf(change) == RevisionKind.Expire)
-                Demand(i > 0 && IsDue(chosen[i - 1]), $"revision {change.Revision} expires a value that is not due");
+        CheckExpiries(chosen, long.MaxValue, world.Stamp());
         _checks.ForEach(check => check(chosen));
     }
 
-    /// <summary>Whether a client sent the change with a time to live that may have ended by now.</summary>
-    private bool IsDue(AppliedChange change) => _sent.TryGetValue(change.Id, out var sent)
-        && world.TimeToLiveOf(sent.Change)?.Between(sent.SentAt, long.MaxValue).DueAt < world.Stamp();
+    /// <summary>Each expiry up to a revision must have been due by the time that revision was seen.</summary>
+    private void CheckExpiries(AppliedChange[] chosen, long revision, long seenAt)
+    {
+        foreach (var (i, change) in chosen.Index())
+            if (change.Revision <= revision && KindOf(change) == RevisionKind.Expire)
+                Demand(i > 0 && IsDue(chosen[i - 1], seenAt), $"revision {change.Revision} expires a value early");
+    }
+
+    /// <summary>Whether a client sent the change with a time to live that may have ended by that time.</summary>
+    private bool IsDue(AppliedChange change, long time) => _sent.TryGetValue(change.Id, out var sent)
+        && world.TimeToLiveOf(sent.Change)?.Between(sent.SentAt, long.MaxValue).DueAt < time;
 
     /// <param name="newest">This revision was acknowledged before the read began.</param>
     /// <param name="oldest">A purge of those below this one was acknowledged before it.</param>
