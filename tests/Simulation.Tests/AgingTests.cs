@@ -42,9 +42,11 @@ public sealed class KnobTests
             violations.Add($"{broken}\nrepeat: KV_THEME={theme} KV_SEED={seed} ./test.sh --long aging");
             Report.Line(violations[^1]);
         }
-        Report.Line($"tiny knobs: {seeds} seeds, {violations.Count} violations");
+        var histories = build.HistoriesWithKnobs();
+        Report.Line($"tiny knobs: {seeds} seeds, {violations.Count} violations; {histories.Figures}");
         Report.Line($"knobs whose branch no seed has taken: {string.Join(", ", build.UnreachedKnobs())}");
         Assert.True(violations.Count == 0, string.Join('\n', violations));
+        Assert.True(histories.IsEnough, $"Only {histories.Figures}.");
     }
 }
 

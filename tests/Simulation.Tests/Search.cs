@@ -63,7 +63,6 @@ internal sealed class Search(
         Report.Line($"{what}, {theme ?? "mixed"}: {this}");
         Demand();
         Assert.Empty(Undecided);
-        Assert.True(_coverage.IsEnough, $"Only {_coverage}.");
     }
 
     /// <summary>New seeds, for KV_SOAK minutes: for a <see cref="SoakFactAttribute"/>.</summary>
@@ -86,7 +85,11 @@ internal sealed class Search(
         Demand();
     }
 
-    private void Demand() => Assert.True(Violations.Count == 0, string.Join('\n', Violations));
+    private void Demand()
+    {
+        Assert.True(Violations.Count == 0, string.Join('\n', Violations));
+        Assert.True(_coverage.IsEnough, $"Only {_coverage}.");
+    }
 
     private bool Try(int seed, string? theme)
     {

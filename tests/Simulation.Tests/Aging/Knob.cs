@@ -16,5 +16,8 @@ internal sealed record Knob(Type Type, string Name, Func<ShellPlan, Dice, long?>
     /// </summary>
     public string? Gate { get; init; }
 
+    /// <summary>Another knob that must be tiny whenever this one is, as the product relies on their ratio.</summary>
+    public Knob? Requires { get; init; }
+
     public override string ToString() => $"{Type.Name}.{Name}";
 }

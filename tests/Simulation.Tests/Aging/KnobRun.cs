@@ -18,6 +18,7 @@ internal static class KnobRun
     /// <summary>What each condition on a knob has evaluated to, in all seeds so far.</summary>
     private static readonly HashSet<(int Knob, int Place, bool Outcome)> Outcomes = [];
     private static readonly bool[] IsReached = new bool[Knobs.All.Count];
+    private static Coverage _coverage;
     private static bool _isRunning;
 
     /// <returns>Null if every promise was kept; otherwise the violation and the tiny knobs.</returns>
@@ -46,10 +47,23 @@ internal static class KnobRun
         var share = dice.Pick(0.2, 0.5, 0.9);
         for (var i = 0; i < Values.Length; i++)
             Values[i] = dice.Chance(share) ? Knobs.All[i].Tiny(plan, dice) : null;
+        var required = Knobs.All.Where((_, i) => Values[i] is not null).Select(knob => knob.Requires).ToHashSet();
+        foreach (var (i, knob) in Knobs.All.Index())
+            if (required.Contains(knob))
+                Values[i] ??= knob.Tiny(plan, dice);
     }
 
     /// <summary>The knobs whose branch no seed has taken so far.</summary>
     public static string[] Unreached() => [.. Knobs.All.Where((_, i) => !IsReached[i]).Select(knob => $"{knob}")];
+
+    /// <summary>Adds to the histories of all seeds so far. Does nothing in other kinds of run.</summary>
+    public static void Judged(Coverage added)
+    {
+        if (_isRunning) _coverage += added;
+    }
+
+    /// <summary>How many histories were decided so far, in types that the original assembly can read.</summary>
+    public static (bool IsEnough, string Figures) Histories() => (_coverage.IsEnough, $"{_coverage}");
 
     public static int Value(int knob, int real) => (int)(Values[knob] ?? real);
 

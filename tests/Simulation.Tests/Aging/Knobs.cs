@@ -19,6 +19,8 @@ internal static class Knobs
     /// <summary>How much larger pages are in a <see cref="LastingFaultRun"/>, which has far more keys.</summary>
     private const int LastingScale = 8;
 
+    private static readonly Knob CatchUpPage = Size(typeof(PeerCatchUp), "Page", 2, 4);
+
     public static readonly IReadOnlyList<Knob> All =
     [
         // Erasing and expiry
@@ -52,7 +54,7 @@ internal static class Knobs
 
         // Catch-up and terms
         Size(typeof(PeerCatchUp), "ShortPage", 1, 4),
-        Size(typeof(PeerCatchUp), "Page", 2, 4),
+        CatchUpPage,
         Size(typeof(PeerCatchUp), "Backlog", 1, 4),
         Throttle(typeof(PeerCatchUp), "Parallel", 1, 2),
         Throttle(typeof(SharePreparer), "MaxWait", 1, 1),
@@ -63,9 +65,8 @@ internal static class Knobs
 
         // Queues
         Throttle(typeof(Replication.Replicas.Replica), "MaxBatch", 1, 3),
-        // Catch-up repeats a page until the queue takes all its refused copies. The real queue holds 65 pages.
-        new(typeof(Limits), "ReplicaQueue",
-            (plan, dice) => plan.DemandsProgress ? null : dice.Between(4, 16) + (50 * plan.Strandings)),
+        // Catch-up repairs refused copies only after the queue has taken their whole page, so a page must fit into it.
+        Throttle(typeof(Limits), "ReplicaQueue", 4, 16) with { Requires = CatchUpPage },
         Throttle(typeof(Limits), "PeerQueue", 8, 16),
         Throttle(typeof(WaitingOperations), "most", 4, 16),
         Size(typeof(ActivationBudget), "PerSecond", 1, 2) with { Gate = "next > now + SecondMilliseconds" },

@@ -77,7 +77,7 @@ internal sealed class LastingFaultRun
         DemandProgress();
         DemandCheapReturn();
         _world.Witness.JudgeTheRest();
-        if (new Judge(_world.History).Check(_load.CreatedAt.Keys) is { } broken) throw broken;
+        new Judge(_world.History).Demand(_load.CreatedAt.Keys);
     }
 
     /// <summary>Leaves the terms, promises and half-done writes that a cluster with a past has.</summary>

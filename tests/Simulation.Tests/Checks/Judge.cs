@@ -21,6 +21,23 @@ internal sealed class Judge(History history)
         return null;
     }
 
+    /// <summary>Checks the histories of a run that has enough keys to bound the undecided share by itself.</summary>
+    /// <exception cref="Violation">A history is wrong, or too many are undecided.</exception>
+    public void Demand(IEnumerable<Key> keys)
+    {
+        if (Check(keys) is { } broken) throw broken;
+        if (Undecided > 0 || !Coverage.IsEnough) throw new Violation(null, $"{Undecided} undecided; {Coverage}");
+    }
+
+    /// <summary>Counts a history that was judged by the clients' answers alone.</summary>
+    /// <param name="unknown">The number of its operations without an answer.</param>
+    public void Count(bool isDecided, int unknown)
+    {
+        Coverage added = isDecided ? new(Alone: 1, unknown, GaveUp: 0) : new(Alone: 0, Unknown: 0, GaveUp: 1);
+        Coverage += added;
+        Aging.KnobRun.Judged(added);
+    }
+
     private Violation? CheckKnown(Key key)
     {
         if (InnerChecks.AreOff) return null;
@@ -33,10 +50,8 @@ internal sealed class Judge(History history)
     private Violation? CheckTold(Key key)
     {
         var told = history.Told(key).OrderBy(o => o.Invoked).ToList();
-        var unknown = told.Count(o => o.IsOptional);
         var holds = told.Count > Linearizability.MostOperations ? null : Linearizability.TryHolds(told, BudgetAlone);
-        if (holds is null) Coverage = Coverage with { GaveUp = Coverage.GaveUp + 1 };
-        else Coverage = Coverage with { Alone = Coverage.Alone + 1, Unknown = Coverage.Unknown + unknown };
+        Count(isDecided: holds is not null, told.Count(o => o.IsOptional));
         return holds is false ? Unexplained(key, told) : null;
     }
 
@@ -91,7 +106,8 @@ internal interface ISimulation
     /// <returns>Null when every promise was kept, else what a reader needs to see why not.</returns>
     static string? Explain(int seed, object plan, Func<Trace?, ISimulation> create)
     {
-        if (create(null).Run() is null) return null;
+        if (create(null).Run() is not { } found) return null;
+        if (Trace.IsSkipped) return $"seed {seed}: {found.Message}";
         var trace = new Trace();
         return create(trace).Run() is { } broken
             ? $"seed {seed}: {broken.Message}\n{plan}\n{string.Join('\n', trace.Tail(broken.Key, broken.Stamp))}"

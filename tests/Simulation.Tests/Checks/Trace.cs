@@ -10,6 +10,12 @@ internal sealed class Trace
 {
     private readonly List<(long Stamp, Key? Key, string Line)> _lines = [];
 
+    /// <summary>
+    /// Whether a seed that fails is reported without a second, traced run. A negative control sets this in its own copy
+    /// of this assembly, because its failure is expected.
+    /// </summary>
+    public static bool IsSkipped { get; set; }
+
     public int Count => _lines.Count;
 
     public void Add(long now, long stamp, Key? key, FormattableString what) =>

@@ -39,6 +39,9 @@ public sealed class MutantBuild
     private readonly Assembly _assembly;
     private readonly FieldInfo _switch;
 
+    /// <summary>The verdicts on the unchanged code. Many controls are caught by the same seed or scenario.</summary>
+    private readonly Dictionary<(string Check, string? Theme, bool ByClients, int Seed), string?> _unchanged = [];
+
     public MutantBuild()
     {
         using var image = new MemoryStream(Image.Value);
@@ -51,22 +54,32 @@ public sealed class MutantBuild
     public string? Run(Mutant mutant, int seed) => Run(Numbers[mutant.Name], mutant, seed);
 
     /// <summary>Runs the same without the mutant's edits.</summary>
-    public string? RunUnchanged(Mutant mutant, int seed) => Run(0, mutant, seed);
+    public string? RunUnchanged(Mutant mutant, int seed)
+    {
+        var run = (mutant.Check, mutant.Theme, mutant.IsJudgedByClients, seed);
+        if (!_unchanged.TryGetValue(run, out var verdict)) _unchanged[run] = verdict = Run(0, mutant, seed);
+        return verdict;
+    }
 
     /// <summary>Runs a seed of the unchanged code with drawn knobs.</summary>
     /// <returns>Null when every promise was kept.</returns>
     public string? RunWithKnobs(int seed, string theme) =>
-        RunUnchanged(new("unchanged", 1) { Check = typeof(KnobRun).FullName!, Theme = theme }, seed);
+        Run(0, new("unchanged", 1) { Check = typeof(KnobRun).FullName!, Theme = theme }, seed);
 
     /// <inheritdoc cref="KnobRun.Unreached"/>
     public string[] UnreachedKnobs() => _assembly.GetType(typeof(KnobRun).FullName!)!
         .GetMethod(nameof(KnobRun.Unreached))!.CreateDelegate<Func<string[]>>()();
+
+    /// <inheritdoc cref="KnobRun.Histories"/>
+    public (bool IsEnough, string Figures) HistoriesWithKnobs() => _assembly.GetType(typeof(KnobRun).FullName!)!
+        .GetMethod(nameof(KnobRun.Histories))!.CreateDelegate<Func<(bool, string)>>()();
 
     private string? Run(int number, Mutant mutant, int seed)
     {
         _switch.SetValue(null, number);
         _assembly.GetType(typeof(InnerChecks).FullName!)!.GetProperty(nameof(InnerChecks.AreOff))!
             .SetValue(null, mutant.IsJudgedByClients);
+        _assembly.GetType(typeof(Trace).FullName!)!.GetProperty(nameof(Trace.IsSkipped))!.SetValue(null, number != 0);
         var check = _assembly.GetType(mutant.Check)!;
         return mutant.Theme is { } theme
             ? check.GetMethod(nameof(SeedRun.CheckTheme))!.CreateDelegate<Func<int, string, string?>>()(seed, theme)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using OrleansKv.Consensus;
@@ -8,6 +9,9 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class Sources
 {
     private const string Prefix = "source/";
+
+    /// <summary>The changed files of each mutant, by its name. Finding its code means parsing them.</summary>
+    private static readonly ConcurrentDictionary<string, Dictionary<string, string>> Changed = [];
 
     public static IReadOnlyDictionary<string, string> All { get; } = Read();
 
@@ -34,7 +38,8 @@ internal static class Sources
 
     /// <returns>The files that it changes.</returns>
     /// <exception cref="InvalidOperationException">The code to change is not there.</exception>
-    public static Dictionary<string, string> With(Mutant mutant) => With(mutant, All);
+    public static IReadOnlyDictionary<string, string> With(Mutant mutant) =>
+        Changed.GetOrAdd(mutant.Name, _ => With(mutant, All));
 
     private static Dictionary<string, string> With(Mutant mutant, IReadOnlyDictionary<string, string> original)
     {

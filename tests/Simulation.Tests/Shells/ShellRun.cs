@@ -101,7 +101,7 @@ internal sealed class ShellRun : ISimulation
         _world.Transactions.Finish();
         ReadAll(_world.Stranding.Keys);
         _world.Backups.TakeLast();
-        return _world.Transactions.Verdict() ?? _judge.Check(_world.Stranding.Keys);
+        return _world.Transactions.Verdict(_judge) ?? _judge.Check(_world.Stranding.Keys);
     }
 
     private void Calm()

@@ -69,10 +69,12 @@ internal sealed class TransactionHistory(ShellWorld world)
         if (!new TransactionClient(world, 0).TryReadAll()) throw new Violation(null, "a healed cluster does not serve");
     }
 
-    public Violation? Verdict()
+    /// <param name="judge">Counts this history among those that were decided, or not.</param>
+    public Violation? Verdict(Judge judge)
     {
         var (holds, unexplained) = Serializability.Check(_requests, 200_000);
         IsUndecided = holds is null;
+        judge.Count(!IsUndecided, _requests.Count(request => request.Returned == long.MaxValue));
         if (unexplained is null) return null;
         var before = _requests.Where(request => request.Invoked <= unexplained.Returned);
         return new(null, $"no order explains {unexplained}:\n{string.Join('\n', before)}", unexplained.Returned);

@@ -91,7 +91,7 @@ internal sealed class SlowNodeRun
         var haveReturned = _world.Loop.Run(90_000, () => _owners.Values.All(sets => sets[^1] == _world.Voters));
         Expect(true, haveReturned, "all nodes own keys again");
         DemandMoves(healthy, atMost: 2 * fault.Victims);
-        if (new Judge(_world.History).Check(load.CreatedAt.Keys) is { } broken) throw broken;
+        new Judge(_world.History).Demand(load.CreatedAt.Keys);
     }
 
     private void AllNodesAreFarApart()
