@@ -50,6 +50,7 @@ internal static class Control
     /// </summary>
     public static void Demand(Mutant mutant, MutantBuild build, ITestOutputHelper output)
     {
+        Assert.True(mutant.Seeds <= 1000, $"'{mutant}' needs more than a thousand seeds. Write a scenario for it.");
         foreach (var seed in KnownSeeds.Of(mutant))
         {
             if (build.Run(mutant, seed) is not { } broken) continue;

@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Simulation;
 
-/// <summary>States of the protocol that fewer than one seed in a thousand reaches.</summary>
+/// <summary>States of the protocol that a thousand seeds may miss.</summary>
 internal static class RuleScenarios
 {
     private static readonly NodeId A = new(1);
@@ -18,11 +18,21 @@ internal static class RuleScenarios
     private static readonly Dictionary<string, Func<string?>> All = new Func<string?>[]
     {
         AClearedKeyIsClaimed, AKeyThatAPeerErasedIsClaimed, AnAnswerOmitsAnOlderEntry, AnAcceptArrivesAfterAClear,
-        AProposerRestarts,
+        AProposerRestarts, ADiskIsLostWhileAnotherJoins, AReplicaCrashesAfterARead, AValueIsRenewedDuringARead,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
-    public static string? CheckTheme(int _, string name) => All[name]();
+    public static string? CheckTheme(int _, string name)
+    {
+        try
+        {
+            return All[name]();
+        }
+        catch (Violation broken)
+        {
+            return broken.Message;
+        }
+    }
 
     private static string? AClearedKeyIsClaimed() => Claim(new Register(OldBallot, OldBallot, OldEntry), peersFloor: 0);
 
@@ -63,5 +73,64 @@ internal static class RuleScenarios
         node.Crash();
         node.Start();
         return node.Life!.NewTerm() == first ? $"two proposers use the term {first}" : null;
+    }
+
+    /// <summary>
+    /// A is slow to store the new cluster, and B loses its disk meanwhile. A must not help C and the new disk to form a
+    /// second cluster (rule R35).
+    /// </summary>
+    private static string? ADiskIsLostWhileAnotherJoins()
+    {
+        const long Step = 1000;
+        var world = new World(new(1) { IsFounding = true, SlowDisk = A.Number, SlowSync = 100 * Step }, null);
+
+        // C announces the cluster first, and never hears B announce it.
+        world.Cut(A, B);
+        foreach (var node in world.Nodes) node.Start();
+        world.Run(Step, () => false);
+        world.Heal();
+        world.Cut(B, C);
+        world.Run(Step, () => false);
+
+        world.Node(B).Crash();
+        world.LoseDisk(world.Node(B));
+        world.Heal();
+        world.Node(B).Start();
+        var isFormed = world.Run(200 * Step, () => world.Node(A).Life!.Voters.HasVote && world.Configuration != null);
+        return isFormed ? null : "no cluster is formed";
+    }
+
+    /// <summary>The reader has seen a key as cleared, so a crash must not bring it back (rule R22).</summary>
+    private static string? AReplicaCrashesAfterARead()
+    {
+        var world = new World(new(1), null);
+        var node = world.Node(A);
+        node.Start();
+        node.Life!.Replica.Handle(new Request.Read(KeyOfA, Cleared.Epoch, Ballot.None), _ => node.Crash());
+        world.Run(1000, () => node.Life is null);
+        node.Start();
+        return node.Disk.State.Epoch == Cleared.Epoch ? null : "a replica forgets an epoch in which it has answered";
+    }
+
+    /// <summary>The read finds an overdue value, but its delete arrives after the renewal.</summary>
+    private static string? AValueIsRenewedDuringARead()
+    {
+        var world = new World(new(1) { Voters = 1 }, null);
+        var node = world.Node(A);
+        node.Start();
+        Accept(OldBallot, OldEntry with { ExpiresAt = 1 });
+        world.Run(1000, () => false);
+
+        ReadResult? read = null;
+        new SimulatedStore(world, node.Life!).Get(KeyOfA, world.Now + 1000, result => read = result);
+        Accept(OldBallot.Next(), OldEntry with { Revision = 10 });
+        world.Run(1000, () => read is not null);
+        return read is ReadResult.Found ? null : $"a key that was never deleted is read as {read}";
+
+        void Accept(Ballot ballot, Entry entry)
+        {
+            world.Chosen.Proposed(KeyOfA, ballot, Ballot.None, entry);
+            node.Life!.Replica.Handle(new Request.Accept(KeyOfA, entry.Epoch, ballot, entry), _ => { });
+        }
     }
 }

@@ -15,7 +15,7 @@ internal static class BatchMutants
         new("ids are not looked up", 400, new Edit(
             typeof(Batch), "Decide", "var found = Entry.Find(change.Id);",
             "var found = Entry.Unwritten(0, 0).Find(change.Id);")),
-        new("since may equal the lowest revision", 2000, new Edit(
+        new("since may equal the lowest revision", 1000, new Edit(
             typeof(Batch), "Decide", "Entry.Since >= proposal.LowestRevision",
             "Entry.Since > proposal.LowestRevision")),
         new("the lookup takes the last revision proposed, not the lowest", 1, new Edit(

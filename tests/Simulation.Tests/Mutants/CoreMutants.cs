@@ -43,7 +43,7 @@ internal static class CoreMutants
             new Edit(
                 typeof(ReadTally), "Count", "HoldersOf(answer.Accepted)", "NodeSet.Of(_answers.Select(a => a.From))"),
             new Edit(typeof(ReadTally), "Count", "Entry = entry;", "Entry = _answers.MaxBy(a => a.Accepted).Entry;")),
-        new("a tombstone and an erased row are equal", 5000,
+        new("a tombstone and an erased row are equal", 1000,
             new Edit(
                 typeof(ReadTally), "Count", "_answers.Add((from, answer.Accepted, entry));",
                 """
@@ -53,7 +53,7 @@ internal static class CoreMutants
         {
             Theme = "fresh-keys",
         },
-        new("an absent key answers its floor as accepted", 5000, new Edit(
+        new("an absent key answers its floor as accepted", 1000, new Edit(
             typeof(Acceptor), "Current", ": (Ballot.None, null);",
             """
             : row is null && !state.Floor.Ballot.IsNone
@@ -137,7 +137,7 @@ internal static class CoreMutants
             if (_chosen is not null) (_epoch, _chosen) = (epoch, _chosen with { Epoch = epoch });
             var isVoid =
             """)),
-        new("a higher promise at a minority is ignored", 2000, new Edit(
+        new("a higher promise at a minority is ignored", 1000, new Edit(
             typeof(Proposer), "Observe", "_isContested |= promised > _ballot;", "")),
         new("an accept whose answer is lost counts as refused", 1, new Edit(
             typeof(Proposer), "IsRefusal", "Reply.Unreachable { WasSent: false }", "Reply.Unreachable"))

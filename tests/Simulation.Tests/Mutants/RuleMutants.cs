@@ -23,6 +23,13 @@ internal static class RuleMutants
             new Edit(typeof(Acceptor), "Decide", "{ Epoch = request.Epoch }", CoreMutants.NewerEpoch)),
         Wrong("there is no boot number", "AProposerRestarts", new Edit(
             typeof(Disk), "Start", "Boot++", "Boot = 1")),
+        Wrong("a node announces two clusters at the same time", "ADiskIsLostWhileAnotherJoins", new Edit(
+            typeof(SimulatedVoters), "Hello", "_hasNoVote || _isAdopting ?", "_hasNoVote ?")),
+        Wrong("a read of a newer epoch is answered before the epoch is stored", "AReplicaCrashesAfterARead", new Edit(
+            typeof(Replica), "Handle", "isQuestion && request.Epoch <= Disk.State.Epoch", "isQuestion")),
+        Wrong("absent is answered although the expiry was not committed", "AValueIsRenewedDuringARead", new Edit(
+            typeof(SimulatedStore), "Expire", "if (result is WriteResult.Committed) done(new ReadResult.Absent());",
+            "if (result is not WriteResult.NotApplied) done(new ReadResult.Absent());")),
     ];
 
     private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>

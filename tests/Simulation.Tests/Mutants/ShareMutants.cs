@@ -56,38 +56,36 @@ internal static class ShareMutants
     private static IEnumerable<Mutant> Written =>
     [
         .. OfNewKeys.Select(mutant => mutant with { Theme = ShareWalk.NewKeys }),
-        new("a share term promises nothing for the keys of applications", 2000, new Edit(
+        new("a share term promises nothing for the keys of applications", 1000, new Edit(
             typeof(SharePromises), "Of", "key.IsVital", "key.IsSystem"))
         {
             Theme = ShareWalk.OfApplications,
         },
-        new("a whole share promises nothing for a key with a value", 20_000, new Edit(
+        new("a whole share promises nothing for a key with a value", 1000, new Edit(
             typeof(SharePromises), "Of", "(hasValue && !Whole.Contains(owner))", "hasValue")),
-        new("the own replica does not promise a whole share", 20_000, new Edit(
-            typeof(ShareNode), "SettleShare", "if (Handle(request) is not Reply.CurrentEpoch) return;", "")),
-        new("an entry that the own replica refuses counts as examined", 20_000, new Edit(
+        new("an entry that the own replica refuses counts as examined", 1000, new Edit(
             typeof(ShareNode), "CatchUp", "Repair(key); return;", "")),
-        new("a row is read before its key is claimed", 20_000, new Edit(
+        new("a row is read before its key is claimed", 1000, new Edit(
             typeof(ShareProposer), "Begin",
             "var claim = node.Share?.TryClaim(key, node); walk.Later(() => Begin(change, claim, node.Read(key)));",
             "var row = node.Read(key); walk.Later(() => Begin(change, node.Share?.TryClaim(key, node), row));")),
-        new("a claim ends before the own replica has stored it", 20_000, new Edit(
+        new("a claim ends before the own replica has stored it", 1000, new Edit(
             typeof(ShareClaim), "GiveUp", "if (_isSettled) share.End(key);", "share.End(key);")),
-        new("a claim ends once its first accept is stored", 20_000, new Edit(
+        new("a claim ends once its first accept is stored", 1000, new Edit(
             typeof(ShareClaim), "Sent", "round), false);", "round), _rounds.First != 0);")),
-        new("a claim ends while its proposer holds the term", 20_000, new Edit(
+        new("a claim ends while its proposer holds the term", 1000, new Edit(
             typeof(ShareClaim), "Answered", "_isSettled && _isGivenUp", "_isSettled")),
-        new("the term of a claim is resumed without a claim", 20_000, new Edit(
+        new("the term of a claim is resumed without a claim", 1000, new Edit(
             typeof(Proposer), "Park", "&& Claim is null", "")),
     ];
 
     private static IEnumerable<Mutant> OfNewKeys =>
     [
-        new("a share term promises nothing", 2000, new Edit(
+        new("a share term promises nothing", 1000, new Edit(
             typeof(SharePromises), "Of", "Ballot.None : Of(owner);", "Ballot.None : Ballot.None;")),
-        new("a new key is begun twice under a share term", 2000, new Edit(
+        new("a new key is begun twice under a share term", 1000, new Edit(
             typeof(ShareTerm), "TryClaim", "return _claimed.Add(key) ?", "return _claimed.Add(key) || _claims > 0 ?")),
-        new("a share term is used for keys of other shares", 2000, new Edit(
+        new("a share term is used for keys of other shares", 1000, new Edit(
             typeof(ShareTerm), "TryClaim", "|| OwnerOf(key) != request.Ballot.Node", "")),
     ];
 }

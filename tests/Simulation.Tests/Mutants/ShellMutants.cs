@@ -29,26 +29,19 @@ internal static class ShellMutants
             new Edit(typeof(Formation), "OnStored", "mine.HasMember(self, diskId)", "mine is not null")),
         new("one node's view forms a cluster", 1000, new Edit(
             typeof(Formation), "Form", "&& _empty.Values.All(hello => hello.Forming == all.ClusterId)", "")),
-        new("a node announces two clusters at the same time", 5000, new Edit(
-            typeof(SimulatedVoters), "Hello", "_hasNoVote || _isAdopting ?", "_hasNoVote ?")),
-        new("a newer epoch is answered but not stored", 2000, new Edit(
+        new("a newer epoch is answered but not stored", 1000, new Edit(
             typeof(Replica), "Apply", "batch.State = step.State;",
             """
             var kept = work.Key is null ? step.State.Epoch : batch.State.Epoch;
             batch.State = step.State with { Epoch = kept };
             """)),
-        new("a read of a newer epoch is answered before the epoch is stored", 5000, new Edit(
-            typeof(Replica), "Handle", "isQuestion && request.Epoch <= Disk.State.Epoch", "isQuestion"))
-        {
-            Theme = "clears",
-        },
         new("a retry with If-None-Match: * is considered safe outside its window", 1000, new Edit(
             typeof(ChosenLog), "IsRepeatable", "condition is not ConditionKind.Revision",
             "condition is not (ConditionKind.Revision or ConditionKind.Absent)")),
         new("two proposers of one process draw one counter", 200, new Edit(
             typeof(Life), "NewProposer", "new ProposerHost(_world, this, this, key)",
             "new ProposerHost(_world, this, new Life(_world, Node), key)")),
-        new("a tombstone is erased once a majority holds it", 2000, new Edit(
+        new("a tombstone is erased once a majority holds it", 1000, new Edit(
             typeof(Upkeep), "EraseTombstone", "== world.Plan.Voters) EraseAll", "== world.Quorum) EraseAll")),
         new("a change that was sent is also carried out by another node", 1000, new Edit(
             typeof(SimulatedStore), "Forward", "var (isThere, isBack) = (false, false);",
@@ -59,9 +52,6 @@ internal static class ShellMutants
                 if (!isBack) life.NewProposer(key).Submit(change, deadline, done);
             });
             """)),
-        new("absent is answered although the expiry was not committed", 1000, new Edit(
-            typeof(SimulatedStore), "Expire", "if (result is WriteResult.Committed) done(new ReadResult.Absent());",
-            "if (result is not WriteResult.NotApplied) done(new ReadResult.Absent());")),
         new("a reader's clock expires a value", 400, new Edit(
             typeof(SimulatedStore), "Show", "else Expire(key, entry, deadline, done);",
             "else done(new ReadResult.Absent());")),
