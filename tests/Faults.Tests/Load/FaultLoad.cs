@@ -4,8 +4,9 @@ using System.Diagnostics;
 namespace OrleansKv.Faults.Load;
 
 /// <summary>
-/// Clients at every node, one for each owner's keys, that read, write, compare and set, delete and let keys expire.
-/// Each uses only its own class of keys, so that one that waits for a lost owner does not delay the other classes.
+/// Clients at every node, one for each owner's keys, that read, write, compare and set, touch, increment, delete and
+/// let keys expire. Each uses only its own class of keys, so that one that waits for a lost owner does not delay the
+/// other classes.
 /// </summary>
 internal sealed class FaultLoad : IAsyncDisposable
 {
@@ -16,6 +17,8 @@ internal sealed class FaultLoad : IAsyncDisposable
     /// <remarks>The default run shares the machine with other tests.</remarks>
     public static readonly TimeSpan Pause =
         TimeSpan.FromMilliseconds(Effort.IsLong || Settings.Minutes is not null || Settings.IsComparing ? 10 : 25);
+
+    private static readonly int[] TtlSeconds = [0, 1, 3600];
 
     private static int _loads;
 
@@ -111,6 +114,8 @@ internal sealed class FaultLoad : IAsyncDisposable
         random.Next(100) switch
         {
             < 40 => Recorder.GetAsync(client, key),
+            < 44 => Recorder.TouchAsync(client, key, TtlSeconds[random.Next(TtlSeconds.Length)]),
+            < 48 => Recorder.IncrementAsync(client, key, TtlSeconds[random.Next(TtlSeconds.Length)]),
             < 56 => Recorder.PutAsync(client, key),
             < 62 => Recorder.PutAsync(client, key, ttl: 1),
             < 66 => Recorder.PutAsync(client, key, ttl: 3600),

@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace OrleansKv.Processes;
 
 /// <summary>
-/// Clients at every node that read, write, compare and set, and delete the same few keys, and let some values expire.
+/// Clients at every node that read, write, compare and set, touch, increment and delete the same few keys, and let some
+/// values expire.
 /// </summary>
 internal sealed class MixedLoad
 {
@@ -51,11 +52,13 @@ internal sealed class MixedLoad
             var slot = _slots[random.Next(_slots.Length)];
             var key = slot.NextKey();
             var ttl = _ttlSeconds[random.Next(_ttlSeconds.Length)];
-            var answer = random.Next(10) switch
+            var answer = random.Next(13) switch
             {
                 < 4 => await Recorder.GetAsync(client, key),
                 < 7 => await Recorder.PutAsync(client, key, ttl: ttl),
                 < 9 => await Recorder.PutAsync(client, key, revision, ttl),
+                < 10 => await Recorder.TouchAsync(client, key, ttl),
+                < 12 => await Recorder.IncrementAsync(client, key, ttl),
                 _ => await Recorder.DeleteAsync(client, key),
             };
             revision = answer.Revision ?? revision;

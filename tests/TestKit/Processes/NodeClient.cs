@@ -88,6 +88,10 @@ public sealed class NodeClient(
     public Task<Answer> PostAsync(string path, string json, double? age = null) => SendAsync(
         new(HttpMethod.Post, path) { Content = new StringContent(json, null, "application/json") }, age);
 
+    /// <summary>Posts an empty body. Unlike a request without one, the framework's client never repeats it.</summary>
+    public Task<Answer> PostOnceAsync(string path) =>
+        SendAsync(new(HttpMethod.Post, path) { Content = new ByteArrayContent([]) });
+
     /// <summary>Starts to replace the disk of a node.</summary>
     public Task<Answer> ReplaceAsync(string node) => ChangeNodesAsync($"replace={node}");
 
