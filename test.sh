@@ -104,7 +104,7 @@ if [[ -z ${TMPDIR:-} && ${room:-0} -ge $((3 << 20)) ]] && ! grep -q ' /dev/shm .
 fi
 if [[ -n $requested || $part == year ]]; then tail -q -f "$KV_REPORT" "$KV_RESULTS/progress.log" & watcher=$!; fi
 
-options=(--filter "$filter" --results-directory "$logs")
+options=(--results-directory "$logs")
 [[ -z $coverage ]] ||
   options+=(-c Release --no-build -tl:off --settings tests/coverage.runsettings --collect 'XPlat Code Coverage')
 # To name a test that hangs or crashes takes one more process for each project. The first tier has only a time limit.
@@ -115,25 +115,32 @@ else
 fi
 
 # test_project NAME OPTION...: its output is printed in one piece, because other projects run beside it.
+# NAME+WORD runs only the tests with that word in their full names, and NAME-WORD the others.
 test_project() {
-  local name=$1 tests code
+  local job=$1 name=${1%[+-]*} tests code
   shift
+  case $job in
+    *+*) filter+="&FullyQualifiedName~${job#*+}" ;;
+    *-*) filter+="&FullyQualifiedName!~${job#*-}" ;;
+  esac
   tests=$(echo ./*/"$name")
   [[ -n $coverage ]] || tests+=/bin/Release/net10.0/OrleansKv.$name.dll # saves a run of MSBuild
-  dotnet test "$tests" --logger "trx;LogFileName=$name.trx" "$@" >"$logs/$name.log" 2>&1
+  dotnet test "$tests" --filter "$filter" --logger "trx;LogFileName=$job.trx" "$@" >"$logs/$job.log" 2>&1
   code=$?
-  cat "$logs/$name.log"
+  cat "$logs/$job.log"
   return $((code != 0))
 }
 run() { # niceness, how many at a time; the names of projects on standard input
-  logs=$logs coverage=$coverage xargs -P "$2" -I {} \
+  logs=$logs coverage=$coverage filter=$filter xargs -P "$2" -I {} \
     nice -n "$1" "$BASH" -c "$(declare -f test_project)"'; test_project "$@"' test.sh {} "${options[@]}"
 }
 # Their nodes have the product's own deadlines, so Process and Faults do not share the machine with another project.
 run_in_real_time() {
   local code=0
   awk '/^(Process|Faults)/' <<<"$projects" | run 0 1 || code=1
-  awk '!/^(Process|Faults|Simulation)/' <<<"$projects" | run 0 $jobs || code=1
+  # Orleans.Tests runs one test at a time. In one piece, it would outlast all the others.
+  awk '/^Orleans/ { print $0 "+Embedded"; print $0 "-Embedded" } !/^(Orleans|Process|Faults|Simulation)/' \
+    <<<"$projects" | run 0 $jobs || code=1
   return $code
 }
 run_all() {

@@ -153,6 +153,7 @@ public abstract class LockCommandTests(InstalledKv installed, BareCluster shared
     public sealed class OfBuild(BareCluster shared, ITestOutputHelper output)
         : LockCommandTests(InstalledKv.Built, shared, output);
 
+    [Tier(3)]
     public sealed class OfTool(BareCluster shared, ITestOutputHelper output)
         : LockCommandTests(InstalledKv.Tool, shared, output);
 

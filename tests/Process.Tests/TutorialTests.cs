@@ -49,7 +49,7 @@ public sealed class TutorialTests : IAsyncLifetime
     }
 
     /// <summary>The .NET program does not depend on how kv was installed, so a command stands in for it.</summary>
-    [Theory, LongData(true), InlineData(false)]
+    [Theory, Tier(3), InlineData(true), InlineData(false)]
     public async Task The_tool_and_the_archive_print_what_the_tutorial_shows(bool isTool)
     {
         _installed = await (isTool ? InstalledKv.Tool : InstalledKv.Archive).Program;

@@ -18,7 +18,7 @@ public sealed class ReturningSiloTests
     [NetworkFact]
     public Task A_silo_that_returns_with_its_replica_breaks_no_transaction_or_journal() => RunAsync(isEmbedded: true);
 
-    [NetworkFact]
+    [LongNetworkFact]
     public Task A_server_that_returns_breaks_no_transaction_or_journal() => RunAsync(isEmbedded: false);
 
     private static async Task RunAsync(bool isEmbedded)

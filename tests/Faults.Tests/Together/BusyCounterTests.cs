@@ -14,7 +14,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
     [UnixFact, Tier(2)]
     public Task The_count_is_exact_and_every_outcome_known_through_a_few_pauses_and_kills() => RunAsync(2, every: 100);
 
-    [UnixFact, Tier(2)]
+    [LongFact]
     public Task The_same_holds_for_callers_of_the_grain() => RunAsync(3, every: 100, overOrleans: true);
 
     [LongFact]
