@@ -11,7 +11,7 @@ public sealed class AddressTests(ITestOutputHelper output)
     [IPv6Fact]
     public async Task Nodes_and_their_silos_reach_each_other_by_IPv6()
     {
-        await using var cluster = new LocalCluster(new IPv6Loopback(), membership: "quorum");
+        await using var cluster = new LocalCluster(new IPv6Loopback(), PatientCluster.Timing, membership: "quorum");
         try
         {
             await cluster.StartAsync();

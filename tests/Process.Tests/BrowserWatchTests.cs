@@ -18,7 +18,7 @@ public sealed class BrowserWatchTests(ITestOutputHelper output) : ClusterTest(ou
     [ChromiumFact]
     public async Task A_page_continues_after_a_lost_majority_and_starts_over_with_another_cluster()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         var a = cluster.A;
         await cluster.StartAsync();
         (await a.Client.PutAsync("users/1", "1")).MustBe(201);

@@ -9,7 +9,7 @@ public sealed class CleanupTests(ITestOutputHelper output) : ClusterTest(output)
     [UnixFact]
     public async Task Deleted_logs_cost_no_write_and_an_emptied_folder_stops_its_node()
     {
-        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        var cluster = NewCluster(hasSilos: false);
         await StartAsync();
         (await cluster.A.Client.PutAsync("before", "1")).MustBe(201);
         DeleteLogs();

@@ -4,9 +4,9 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>The watch of the .NET client against the endpoint of real nodes.</summary>
-[Collection(SharedCollection.Name)]
+[Collection(PatientCollection.Name)]
 [Tier(2)]
-public sealed class ClientWatchTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
+public sealed class ClientWatchTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private readonly CancellationTokenSource _limit = new(Poll.Patience);
 

@@ -6,9 +6,9 @@ namespace OrleansKv.Processes;
 /// <summary>
 /// Keys and values pass through the arguments, the prompt and the output of a real kv process byte for byte.
 /// </summary>
-[Collection(SharedCollection.Name)]
+[Collection(PatientCollection.Name)]
 [Tier(2)]
-public abstract class CommandBytesTests(InstalledKv installed, SharedCluster shared, ITestOutputHelper output)
+public abstract class CommandBytesTests(InstalledKv installed, PatientCluster shared, ITestOutputHelper output)
     : ClusterTest(output)
 {
     private static readonly ParallelOptions Few = new() { MaxDegreeOfParallelism = 3 };
@@ -114,10 +114,10 @@ public abstract class CommandBytesTests(InstalledKv installed, SharedCluster sha
         return run.Bytes;
     }
 
-    public sealed class OfTool(SharedCluster shared, ITestOutputHelper output)
+    public sealed class OfTool(PatientCluster shared, ITestOutputHelper output)
         : CommandBytesTests(InstalledKv.Tool, shared, output);
 
     [Tier(3)]
-    public sealed class OfArchive(SharedCluster shared, ITestOutputHelper output)
+    public sealed class OfArchive(PatientCluster shared, ITestOutputHelper output)
         : CommandBytesTests(InstalledKv.Archive, shared, output);
 }

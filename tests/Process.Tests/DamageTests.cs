@@ -15,7 +15,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task With_a_damaged_node_and_one_that_was_away_an_existing_key_is_never_created()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         await cluster.StartAsync();
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
         await c.KillAsync();
@@ -54,7 +54,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     [LongData("older")]
     public async Task A_write_ahead_log_that_was_damaged_costs_the_vote_and_no_acknowledged_write(string damage)
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         await cluster.StartAsync();
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
         await WriteAsync(a, 1);
@@ -116,7 +116,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task A_node_whose_folder_is_moved_away_stops_and_votes_again_when_it_is_back()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         await cluster.StartAsync();
         var (a, b) = (cluster.A, cluster.B);
         Directory.Move(b.Data, b.Data + ".away");

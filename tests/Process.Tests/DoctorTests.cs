@@ -10,7 +10,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task Nodes_that_are_missing_or_hang_are_found()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
         a.Start();
         b.Start();
@@ -90,7 +90,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task Cluster_files_that_are_wrong_on_one_node_are_found()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         var c = cluster.C;
         await cluster.StartAsync();
 
@@ -124,7 +124,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task A_node_that_is_catching_up_or_whose_new_disk_is_being_filled_is_found()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         var c = cluster.C;
         c.Environment["ORLEANSKV_DISK__CATCHUPRECORDSPERSECOND"] = "100";
         await cluster.StartAsync();
@@ -149,7 +149,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     public async Task Nodes_that_have_used_up_their_quota_are_found()
     {
-        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        var cluster = NewCluster(hasSilos: false);
         using var client = cluster.A.NewClient(Poll.Patience);
         cluster.C.Environment["ORLEANSKV_DISK__QUOTAMIB"] = "16";
         await cluster.StartAsync();

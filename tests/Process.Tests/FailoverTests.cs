@@ -46,7 +46,7 @@ public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output
     /// <param name="fault">Gets a node, and a way to wait until the clients of the others have made progress.</param>
     private async Task RunAsync(int turns, Func<Node, Func<Task>, Task> fault)
     {
-        var cluster = NewCluster(membership: "quorum");
+        var cluster = NewCluster(membership: "quorum", timing: DefaultTiming);
         foreach (var node in cluster.Nodes) node.Environment["ORLEANSKV_REDIS"] = FreePorts.NextAddress();
         await cluster.StartAsync();
         foreach (var node in cluster.Nodes)

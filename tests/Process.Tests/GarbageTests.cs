@@ -6,9 +6,9 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>Whatever is sent to the ports of a node, it stays ready and serves.</summary>
-[Collection(SharedCollection.Name)]
+[Collection(PatientCollection.Name)]
 [Tier(2)]
-public sealed class GarbageTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+public sealed class GarbageTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
     private static readonly byte[] EmptySettings = [0, 0, 0, 4, 0, 0, 0, 0, 0];

@@ -4,9 +4,9 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>Pages of a listing, each asked of another node, while others write between them.</summary>
-[Collection(SharedCollection.Name)]
+[Collection(PatientCollection.Name)]
 [Tier(2)]
-public sealed class ListTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+public sealed class ListTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Stable = 300;
 

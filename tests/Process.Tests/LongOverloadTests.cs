@@ -32,7 +32,7 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     public async Task Ten_thousand_idle_connections()
     {
         // Exceeding the default limit would take more open files than many machines allow.
-        var cluster = NewCluster(limits: new { maxConnections = 10_000 });
+        var cluster = NewCluster(limits: new { maxConnections = 10_000 }, timing: DefaultTiming);
         await cluster.StartAsync();
         var node = cluster.A;
         await using var memory = await MemoryWatch.StartAsync(node);
@@ -79,7 +79,7 @@ public sealed class LongOverloadTests(SharedCluster shared, ITestOutputHelper ou
     /// <summary>Without a limit, the caches and the uncollected large values depend on the machine.</summary>
     private async Task<Node> InContainerAsync(long heap, object? limits = null)
     {
-        var cluster = NewCluster(limits: limits);
+        var cluster = NewCluster(limits: limits, timing: DefaultTiming);
         cluster.A.Environment["DOTNET_GCHeapHardLimit"] = $"{heap:X}";
         await cluster.StartAsync();
         return cluster.A;

@@ -13,7 +13,7 @@ public sealed class NginxTests(ITestOutputHelper output) : ClusterTest(output)
     [ProgramFact("nginx")]
     public async Task The_shipped_configuration_keeps_the_contract_and_survives_the_loss_of_a_node()
     {
-        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        var cluster = NewCluster(hasSilos: false);
         var nodes = await StartAsync(cluster);
         using var nginx = await Nginx.StartAsync(nodes);
         using var http = new HttpClient();
@@ -54,7 +54,7 @@ public sealed class NginxTests(ITestOutputHelper output) : ClusterTest(output)
     [ProgramFact("nginx")]
     public async Task The_client_and_the_manual_work_with_the_defaults_of_nginx_and_rewritten_paths()
     {
-        var cluster = NewCluster(hasSilos: false, timing: PatientCluster.Timing);
+        var cluster = NewCluster(hasSilos: false);
         using var nginx = await Nginx.StartAsync(await StartAsync(cluster), text =>
             new Regex("http://orleanskv;").Replace(
                 Regex.Replace(text, "(proxy_http_version|client_max_body_size) .*", ""), "http://orleanskv/;", 1));

@@ -14,7 +14,7 @@ namespace OrleansKv.Processes;
 [Tier(2)]
 public sealed class OwnAuthorityTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private readonly LocalCluster _cluster = new(tls: new { cluster = "prod" });
+    private readonly LocalCluster _cluster = new(timing: PatientCluster.Timing, tls: new { cluster = "prod" });
     private readonly CompanyCa _root = new("Root", isRsa: true);
 
     private string Folder => Path.Combine(_cluster.Home, "certs");

@@ -24,7 +24,7 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
     [Fact]
     public async Task Order_messages_and_failover_hold_and_transactions_are_serializable_when_a_node_is_killed()
     {
-        var cluster = await StartAsync(NewCluster(hasSilos: false));
+        var cluster = await StartAsync(NewCluster(hasSilos: false, timing: DefaultTiming));
         await KeepsOrderAsync();
         await WatchesAbsentKeysAsync();
         await OverwritesLargeValuesAtomicallyAsync(cluster);
@@ -34,16 +34,16 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
 
     [LongFact]
     public async Task The_same_holds_for_thirty_kills() =>
-        await KillAsync(await StartAsync(NewCluster(hasSilos: false)), kills: 30);
+        await KillAsync(await StartAsync(NewCluster(hasSilos: false, timing: DefaultTiming)), kills: 30);
 
     [LongFact]
     public async Task The_same_holds_with_silos() =>
-        await KillAsync(await StartAsync(NewCluster(membership: "quorum")), kills: 3);
+        await KillAsync(await StartAsync(NewCluster(membership: "quorum", timing: DefaultTiming)), kills: 3);
 
     [LongFact]
     public async Task Endless_scripts_do_not_end_a_node_with_little_memory()
     {
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         cluster.A.Environment["DOTNET_GCHeapHardLimit"] = "10000000"; // hexadecimal: 256 MiB
         await StartAsync(cluster);
         string[] scripts =

@@ -4,9 +4,9 @@ namespace OrleansKv.Processes;
 
 /// <summary>Retries after the key has forgotten the first attempt.</summary>
 /// <remarks>docs/http.md, Retries.</remarks>
-[Collection(SharedCollection.Name)]
+[Collection(PatientCollection.Name)]
 [Tier(2)]
-public sealed class RetryTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
+public sealed class RetryTests(PatientCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
     [Theory]
     [InlineData(1.5)]

@@ -13,7 +13,7 @@ public sealed class SmallMemoryTests(ITestOutputHelper output) : ClusterTest(out
     [Fact]
     public async Task A_node_with_little_memory_warns_and_lowers_the_limits_that_are_not_set()
     {
-        var cluster = NewCluster(hasSilos: false, limits: new { maxWatchers = 9000 });
+        var cluster = NewCluster(hasSilos: false, limits: new { maxWatchers = 9000 }, timing: DefaultTiming);
         cluster.A.Environment["DOTNET_GCHeapHardLimit"] = $"{192 * MiB:x}";
         cluster.B.Environment["DOTNET_GCHeapHardLimit"] = $"{384 * MiB:x}";
         await cluster.StartAsync();
@@ -33,7 +33,7 @@ public sealed class SmallMemoryTests(ITestOutputHelper output) : ClusterTest(out
     public async Task A_flood_of_large_reads_and_writes_is_served_or_refused_within_512_MiB()
     {
         const int Keys = 100;
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         foreach (var node in cluster.Nodes)
         {
             node.Environment["DOTNET_GCHeapHardLimit"] = $"{384 * MiB:x}";

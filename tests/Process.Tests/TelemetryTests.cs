@@ -48,7 +48,7 @@ public sealed class TelemetryTests(ITestOutputHelper output) : ClusterTest(outpu
     {
         using var collector = new TcpListener(IPAddress.Loopback, 0);
         collector.Start();
-        var cluster = NewCluster(hasSilos: false);
+        var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);
         var a = cluster.A;
         using var process = await StartAsync(cluster, $"http://{collector.LocalEndpoint}/", protocol);
         await PutTracedAsync(a);

@@ -7,6 +7,9 @@ namespace OrleansKv.Processes;
 /// </summary>
 public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
 {
+    /// <summary>The product's own deadlines, for a test of how soon nodes notice a fault or give up.</summary>
+    protected static readonly object DefaultTiming = new();
+
     private readonly List<LocalCluster> _own = [];
     private readonly List<LocalCluster> _shared = [];
 
@@ -23,11 +26,12 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
 
     /// <param name="hasSilos">False: the cluster file has no membership.</param>
     /// <param name="membership">By default a SQLite file of the cluster.</param>
-    /// <param name="timing">Null: the product's own deadlines.</param>
+    /// <param name="timing">Null: deadlines that a busy machine keeps.</param>
     /// <param name="limits">Null: the default limits.</param>
     protected LocalCluster NewCluster(
         bool hasSilos = true, object? membership = null, object? timing = null, object? limits = null)
     {
+        timing ??= PatientCluster.Timing;
         var cluster = new LocalCluster(timing: timing, limits: limits, hasSilos: hasSilos, membership: membership);
         _own.Add(cluster);
         return cluster;

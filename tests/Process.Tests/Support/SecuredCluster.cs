@@ -9,7 +9,7 @@ public sealed class SecuredCluster : IAsyncLifetime
 {
     public const string Name = "test";
 
-    public LocalCluster Nodes { get; init; } = new(tls: new { cluster = Name });
+    public LocalCluster Nodes { get; init; } = new(timing: PatientCluster.Timing, tls: new { cluster = Name });
 
     public string Folder => Path.Combine(Nodes.Home, "certs");
 
