@@ -4,7 +4,7 @@ using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 
-/// <summary>A node that was suspended; tests/Process.Tests/KillTests.cs has its HTTP clients.</summary>
+/// <summary>A node that was suspended; tests/Process.Tests/Replication/KillTests.cs has its HTTP clients.</summary>
 /// <remarks>docs/internals/protocol/owners.md, rule R17.</remarks>
 [Collection(SiloCollection.Name)]
 public sealed class PauseTests(SiloCluster cluster) : SiloTest(cluster)

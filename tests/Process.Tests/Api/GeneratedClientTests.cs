@@ -40,7 +40,7 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         var document = (await _secured.Nodes.A.Client.GetAsync("/_/openapi.json")).MustBe(200).Body;
         await File.WriteAllTextAsync(folder["openapi.json"], document);
         await File.WriteAllTextAsync(folder["Tour.csproj"], Project);
-        File.Copy(Path.Combine(Repository.Root, "tests/Process.Tests/GeneratedClient/Tour.cs"), folder["Tour.cs"]);
+        File.Copy(Path.Combine(Repository.Root, "tests/Process.Tests/Api/GeneratedClient/Tour.cs"), folder["Tour.cs"]);
         await DotnetAsync($"tool exec Microsoft.OpenApi.Kiota@{KiotaVersion} --yes -- generate --language CSharp "
             + "--openapi openapi.json --output Generated --namespace-name Generated --exclude-backward-compatible");
         await DotnetAsync("build --output out");
