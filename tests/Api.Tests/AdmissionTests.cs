@@ -55,7 +55,7 @@ public sealed class AdmissionTests
     public async Task A_burst_of_listings_waits_for_the_slots()
     {
         const int burst = 3 * EngineLimits.ParallelLists;
-        await using var node = await Node.StartAsync(_store, new FixedView(), new FakeTimeProvider(), _ => { });
+        await using var node = await ApiNode.StartAsync(_store, new FixedView(), new FakeTimeProvider(), _ => { });
         var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _store.Resumed = resumed.Task;
         for (var i = 0; i < burst; i++) _store.Pages.Enqueue(new([], null));
@@ -65,7 +65,7 @@ public sealed class AdmissionTests
         resumed.SetResult();
         Assert.All(await Task.WhenAll(all), answer => answer.Is(200));
 
-        Task<Answer> ListAsync() => node.SendAsync("GET", "/_/keys");
+        Task<ApiAnswer> ListAsync() => node.SendAsync("GET", "/_/keys");
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class AdmissionTests
     public async Task An_address_that_sends_too_many_requests_gets_a_Retry_After()
     {
         await using var node = await StartAsync(_store, limits => limits.MaxRequestsPerSecond = 3);
-        var answers = new List<Answer>();
+        var answers = new List<ApiAnswer>();
         for (var i = 0; i < 20; i++) answers.Add(await node.SendAsync("GET", "/k"));
         Assert.All(answers.Take(3), answer => answer.Is(404));
         var refused = answers.First(answer => answer.Status == 429);
@@ -134,9 +134,9 @@ public sealed class AdmissionTests
             """{"operations":[7,7]}""", null, "application/json"))).IsProblem(413, "batch-too-long");
     }
 
-    private Task<Node> StartAsync(IKeyValueStore store, Action<LimitOptions> configure) =>
-        Node.StartAsync(store, new FixedView(), _clock, configure);
+    private Task<ApiNode> StartAsync(IKeyValueStore store, Action<LimitOptions> configure) =>
+        ApiNode.StartAsync(store, new FixedView(), _clock, configure);
 
-    private static Task<Answer> PutAsync(Node node, string target, string text) =>
+    private static Task<ApiAnswer> PutAsync(ApiNode node, string target, string text) =>
         node.SendAsync("PUT", target, new StringContent(text, null, "text/plain"));
 }

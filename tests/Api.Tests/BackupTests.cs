@@ -154,7 +154,7 @@ public sealed class BackupTests : ApiTest
         return records.WrittenSpan.ToArray();
     }
 
-    private Task<Answer> SendAsync(byte[] body) =>
+    private Task<ApiAnswer> SendAsync(byte[] body) =>
         Node.SendAsync("POST", "/_/restore", Bytes(body, Value.Binary), Id);
 
     private async Task RestoreAsync(string answer, params BackupItem.Entry[] entries) =>

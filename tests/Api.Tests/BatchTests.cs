@@ -180,7 +180,7 @@ public sealed class BatchTests : ApiTest
         var most = string.Join(',', Enumerable.Repeat("""{"op":"increment","key":"n"}""", 1000));
         var sums = (await ResultsAsync(most)).Select(r => r.GetProperty("value").GetInt32());
         Assert.Equal(Enumerable.Range(1, 1000), sums);
-        await using var small = await Node.StartAsync(
+        await using var small = await ApiNode.StartAsync(
             new MemoryStore(Clock), View, Clock, limits => limits.MaxBatchBytes = 1024);
         (await small.SendAsync("POST", "/_/batch", Json($$"""{"operations":[{{most}}]}""")))
             .IsProblem(413, "batch-too-long");
@@ -211,7 +211,7 @@ public sealed class BatchTests : ApiTest
     {
         var (time, first) = (new SteppedTime(), new TaskCompletionSource());
         var store = new ScriptedStore { Resumed = first.Task };
-        await using var slow = await Node.StartAsync(store, View, time);
+        await using var slow = await ApiNode.StartAsync(store, View, time);
         var sending = slow.SendAsync("POST", "/_/batch", Json("""
             {"operations":[{"op":"put","key":"k","value":1},{"op":"put","key":"k","value":2}]}
             """));
@@ -236,7 +236,7 @@ public sealed class BatchTests : ApiTest
     [Fact]
     public async Task Values_beyond_the_bound_of_the_answer_are_omitted_with_an_error()
     {
-        await using var small = await Node.StartAsync(
+        await using var small = await ApiNode.StartAsync(
             new MemoryStore(Clock), View, Clock, limits => limits.MaxBatchAnswerBytes = 1024);
         var long1 = new string('x', 2000);
         var answer = await small.SendAsync("POST", "/_/batch", Json($$"""
@@ -257,7 +257,7 @@ public sealed class BatchTests : ApiTest
             .IsProblem(403, "cross-site");
     }
 
-    private Task<Answer> PostAsync(string body) => Node.SendAsync("POST", "/_/batch", Json(body));
+    private Task<ApiAnswer> PostAsync(string body) => Node.SendAsync("POST", "/_/batch", Json(body));
 
     private async Task<List<JsonElement>> ResultsAsync(string operations)
     {

@@ -59,7 +59,7 @@ public sealed class ClientGoneTests : ApiTest
     public async Task A_watch_whose_connection_is_reset_ends_and_is_not_an_error()
     {
         var watch = new ScriptedWatch();
-        await using var node = await Node.StartAsync(CreateStore(), View, Clock, watches: watch);
+        await using var node = await ApiNode.StartAsync(CreateStore(), View, Clock, watches: watch);
         using var socket = await SendAsync("GET /_/watch HTTP/1.1\r\nHost: localhost\r\n\r\n", node);
         await socket.ReceiveAsync(new byte[10]);
         Reset(socket);
@@ -71,7 +71,7 @@ public sealed class ClientGoneTests : ApiTest
     [Fact, Tier(2)]
     public async Task A_body_that_is_sent_too_slowly_is_refused_and_not_logged_as_an_error()
     {
-        await using var node = await Node.StartAsync(
+        await using var node = await ApiNode.StartAsync(
             CreateStore(), View, Clock, limits => limits.MinBytesPerSecond = 1024 * 1024);
         var answer = await node.RawAsync("PUT /k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nabc");
         answer.IsProblem(408, "broken-request");
@@ -79,7 +79,7 @@ public sealed class ClientGoneTests : ApiTest
         Assert.Empty(node.Log.Errors);
     }
 
-    private async Task<Socket> SendAsync(string request, Node? to = null)
+    private async Task<Socket> SendAsync(string request, ApiNode? to = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
         await socket.ConnectAsync(IPAddress.Loopback, (to ?? Node).Address.Port);

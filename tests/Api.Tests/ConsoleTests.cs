@@ -66,7 +66,7 @@ public sealed partial class ConsoleTests : ApiTest
     [Fact]
     public async Task An_overloaded_node_still_serves_the_console()
     {
-        await using var strict = await Node.StartAsync(CreateStore(), View, Clock, l => l.MaxRequestsPerSecond = 1);
+        await using var strict = await ApiNode.StartAsync(CreateStore(), View, Clock, l => l.MaxRequestsPerSecond = 1);
         while ((await strict.SendAsync("GET", "/k")).Status != 429) { }
         (await strict.SendAsync("GET", "/_/ui")).Is(200);
     }
@@ -74,7 +74,7 @@ public sealed partial class ConsoleTests : ApiTest
     [Fact]
     public async Task The_status_of_another_node_is_passed_on_and_null_if_it_does_not_answer()
     {
-        await using var other = await Node.StartAsync(CreateStore(), View, Clock);
+        await using var other = await ApiNode.StartAsync(CreateStore(), View, Clock);
         var status = (await other.SendAsync("GET", "/_/cluster")).Text;
         View.Status = View.Status with
         {

@@ -55,7 +55,7 @@ public sealed class FirstReleaseTests : ApiTest
         Assert.Equal(mode, (await GetAsync("/_/cluster")).Is(200).Json.GetProperty("mode").GetString());
     }
 
-    private Task<Answer> PostAsync(string target, params (string, string)[] headers) =>
+    private Task<ApiAnswer> PostAsync(string target, params (string, string)[] headers) =>
         Node.SendAsync("POST", target, null, headers);
 
     private async Task<string?> ExpiryAsync(string key) =>

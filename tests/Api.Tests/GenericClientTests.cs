@@ -35,7 +35,7 @@ public sealed class GenericClientTests : ApiTest
         var settings = new MemorySystem();
         settings.Add(("admin", Role.Admin, []));
         var token = ("Authorization", "Bearer admin");
-        await using var node = await Node.StartAsync(
+        await using var node = await ApiNode.StartAsync(
             new MemoryStore(Clock), View, Clock, watches: watch, system: settings, metrics: new FixedMetrics(),
             histories: new ScriptedHistories());
         var count = 0;

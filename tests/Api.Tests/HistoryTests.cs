@@ -133,7 +133,7 @@ public sealed class HistoryTests : ApiTest
     public async Task A_watch_of_histories_confirms_the_request_and_sends_predecessors_and_gaps()
     {
         var watch = new ScriptedWatch();
-        await using var node = await Node.StartAsync(CreateStore(), View, Clock, watches: watch);
+        await using var node = await ApiNode.StartAsync(CreateStore(), View, Clock, watches: watch);
         watch.Tell(new(WatchKind.Gap, "t1", Key.From("k"), 3, Reason: "Why."));
         watch.Tell(new(WatchKind.Delete, "t2", Key.From("k"), 4) { Previous = 3, Time = Noon });
         watch.End();

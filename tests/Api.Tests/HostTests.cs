@@ -69,7 +69,7 @@ public sealed class HostTests : ApiTest
     public async Task The_names_of_the_cluster_file_are_allowed()
     {
         var store = new MemoryStore(Clock);
-        await using var node = await Node.StartAsync(store, View, Clock, hosts: Hosts);
+        await using var node = await ApiNode.StartAsync(store, View, Clock, hosts: Hosts);
         (await node.RawAsync("GET /k HTTP/1.1\r\nHost: kv.example.com\r\n\r\n")).Is(404);
         (await node.RawAsync("GET /k HTTP/1.1\r\nHost: localhost:1\r\n\r\n")).Is(404);
         (await node.RawAsync("GET /k HTTP/1.1\r\nHost: kv.example.org\r\n\r\n")).IsProblem(421, "wrong-host");
@@ -125,7 +125,7 @@ public sealed class HostTests : ApiTest
     public async Task Behind_a_proxy_the_pages_of_the_configured_names_may_change_keys(
         string host, string origin, bool isOwn)
     {
-        await using var node = await Node.StartAsync(new MemoryStore(Clock), View, Clock, hosts: Hosts);
+        await using var node = await ApiNode.StartAsync(new MemoryStore(Clock), View, Clock, hosts: Hosts);
         var answer = await node.RawAsync(
             $"PUT /k HTTP/1.1\r\nHost: {host}\r\nOrigin: {origin}\r\nContent-Length: 0\r\n\r\n");
         if (isOwn) answer.Is(201);
@@ -139,6 +139,6 @@ public sealed class HostTests : ApiTest
         Assert.Contains("proxy_set_header Host $http_host", answer.IsProblem(403, "cross-site"));
     }
 
-    private Task<Answer> SendAsync(string method, string target, string host, string headers = "") =>
+    private Task<ApiAnswer> SendAsync(string method, string target, string host, string headers = "") =>
         Node.RawAsync($"{method} {target} HTTP/1.1\r\nHost: {host}\r\n{headers}Content-Length: 0\r\n\r\n");
 }

@@ -26,8 +26,8 @@ public sealed class IdempotencyTests : ApiTest
     public async Task A_retry_gets_its_first_answer_at_a_node_with_lower_limits(string method, string path, string body)
     {
         var store = CreateStore();
-        await using var usual = await Node.StartAsync(store, View, Clock);
-        await using var strict = await Node.StartAsync(store, View, Clock, limits =>
+        await using var usual = await ApiNode.StartAsync(store, View, Clock);
+        await using var strict = await ApiNode.StartAsync(store, View, Clock, limits =>
         {
             limits.MaxKeyBytes = 30;
             limits.MaxValueBytes = 5;

@@ -53,12 +53,12 @@ public sealed class LimitTests : ApiTest
     public async Task A_node_may_lower_the_limit_but_not_raise_it()
     {
         var store = new MemoryStore(Clock);
-        await using var small = await Node.StartAsync(store, View, Clock, o => o.MaxValueBytes = 3);
+        await using var small = await ApiNode.StartAsync(store, View, Clock, o => o.MaxValueBytes = 3);
         (await small.SendAsync("PUT", "/k", Text("abc"))).Is(201);
         (await small.SendAsync("PUT", "/k", Text("abcd"))).IsProblem(413, "value-too-long");
         (await small.SendAsync("PUT", "/k", Json("""{"value":1234}"""))).IsProblem(413, "value-too-long");
         await Assert.ThrowsAsync<ArgumentException>(() =>
-            Node.StartAsync(store, View, Clock, o => o.MaxValueBytes = Limits.ValueBytes + 1));
+            ApiNode.StartAsync(store, View, Clock, o => o.MaxValueBytes = Limits.ValueBytes + 1));
     }
 
     private static byte[] Random(int length)

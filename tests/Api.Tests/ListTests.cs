@@ -88,7 +88,7 @@ public sealed class ListTests : ApiTest
         var found = new ReadResult.Found(new("1"u8.ToArray(), "application/json"), 1, null);
         store.Pages.Enqueue(new([new(Key.From("a"), found)], "a"));
         store.Pages.Enqueue(new([], null, "Two nodes are silent."));
-        await using var node = await Node.StartAsync(store, View, Clock);
+        await using var node = await ApiNode.StartAsync(store, View, Clock);
         var page = (await node.SendAsync("GET", "/_/keys?values=true")).Is(200).Json;
         Assert.Equal(("a", false), (Keys(page).Single(), IsComplete(page)));
         Assert.Equal("YQ", page.GetProperty("cursor").GetString());

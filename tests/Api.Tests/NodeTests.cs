@@ -102,7 +102,7 @@ public sealed class NodeTests : ApiTest
     [Fact]
     public async Task Health_checks_of_a_ready_node_do_not_need_its_whole_status()
     {
-        await using var node = await Node.StartAsync(CreateStore(), new ReadyView(), Clock);
+        await using var node = await ApiNode.StartAsync(CreateStore(), new ReadyView(), Clock);
         (await node.SendAsync("GET", "/_/health/live")).Is(200);
         (await node.SendAsync("GET", "/_/health/ready")).Is(200);
     }

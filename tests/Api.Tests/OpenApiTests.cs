@@ -31,15 +31,15 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeFoldersAsync();
         await ProvokeTransactionsAsync();
         await ProvokeHistoriesAsync();
-        await using var scripted = await Node.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
+        await using var scripted = await ApiNode.StartAsync(_script, View, Clock, metrics: new FixedMetrics());
         await scripted.SendAsync("GET", "/_/metrics");
         foreach (var path in Paths) await ProvokeByResultsAsync(scripted, path);
         await ProvokeByResultsAsync(scripted);
-        await using var strict = await Node.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        await using var strict = await ApiNode.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
         await ProvokeRefusalsAsync(strict);
         View.Status = View.Status with { Ready = false };
         await GetAsync("/_/health/ready");
-        await using var broken = await Node.StartAsync(
+        await using var broken = await ApiNode.StartAsync(
             _script, new BrokenView(), Clock, control: new ScriptedControl { IsBroken = true });
         await broken.SendAsync("GET", "/_/cluster");
         await broken.SendAsync("POST", "/_/cluster?replace=C");
@@ -196,12 +196,12 @@ public sealed class OpenApiTests : ApiTest
     {
         var settings = new MemorySystem();
         settings.Add(("admin", Role.Admin, []), ("narrow", Role.Read, ["other/"]));
-        await using var node = await Node.StartAsync(_script, View, Clock, system: settings);
+        await using var node = await ApiNode.StartAsync(_script, View, Clock, system: settings);
         var token = ("Authorization", "Bearer admin");
         var body = $$"""{"name":"web","hash":"{{MemorySystem.HashOf("web")}}","role":"read"}""";
-        Task<Answer> CreateAsync(params (string, string)[] more) =>
+        Task<ApiAnswer> CreateAsync(params (string, string)[] more) =>
             node.SendAsync("POST", "/_/tokens", Json(body), [token, .. more]);
-        Task<Answer> RevokeAsync(string query = "?name=web", params (string, string)[] more) =>
+        Task<ApiAnswer> RevokeAsync(string query = "?name=web", params (string, string)[] more) =>
             node.SendAsync("DELETE", "/_/tokens" + query, null, [token, .. more]);
         foreach (var words in Contract.Operations.Select(operation => operation.Replace("{key}", "k").Split(' ')))
         {
@@ -243,7 +243,7 @@ public sealed class OpenApiTests : ApiTest
         await PutAsync("/_sequences/p/", "true");
         await Node.SendAsync("POST", Push, Text("a"));
         var store = new ScriptedStore();
-        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 5);
+        await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 5);
         foreach (var end in new WriteResult[]
             { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x") })
         {
@@ -265,7 +265,7 @@ public sealed class OpenApiTests : ApiTest
         var store = new ScriptedStore { Write = new WriteResult.Unknown("x") };
         store.Pages.Enqueue(new([new(Key.From("q"), new(new("1"u8.ToArray(), Value.Json), 1, null))], null));
         store.Pages.Enqueue(new([], null, "x"));
-        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 3);
+        await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 3);
         await node.SendAsync("POST", Take);
         await node.SendAsync("POST", Take);
         store.Failure = new InvalidOperationException();
@@ -282,7 +282,7 @@ public sealed class OpenApiTests : ApiTest
         await PostAsync(Floor, ("Origin", "null"));
         var store = new ScriptedStore();
         store.Pages.Enqueue(new([], null, "x"));
-        await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 2);
+        await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 2);
         while ((await node.SendAsync("POST", Floor)).Status != 429) store.Pages.Clear();
     }
 
@@ -290,8 +290,8 @@ public sealed class OpenApiTests : ApiTest
     {
         const string Folder = "/_/folder?sizes&prefix=f", Delete = "/_/delete?prefix=f";
         var store = new ScriptedStore();
-        await using var node = await Node.StartAsync(store, View, Clock);
-        await using var strict = await Node.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        await using var node = await ApiNode.StartAsync(store, View, Clock);
+        await using var strict = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 1);
         await PutAsync("/f/1", "1");
         foreach (var (method, target) in new[] { ("GET", Folder), ("POST", Delete), ("POST", "/_/backup?keys=1") })
         {
@@ -314,8 +314,8 @@ public sealed class OpenApiTests : ApiTest
     {
         var store = new ScriptedHistories();
         store.Keys["k"] = new([new(2, RevisionKind.Delete, null)], HistoryCut.Age);
-        await using var node = await Node.StartAsync(_script, View, Clock, histories: store);
-        await using var strict = await Node.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        await using var node = await ApiNode.StartAsync(_script, View, Clock, histories: store);
+        await using var strict = await ApiNode.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
         foreach (var method in new[] { "GET", "HEAD" })
             foreach (var target in new[] { "/k?rev=1", "/_/key?name=k&rev=1" })
                 await node.SendAsync(method, target);
@@ -357,7 +357,7 @@ public sealed class OpenApiTests : ApiTest
         await Node.SendAsync("POST", Txn, Text("{}"));
         await Node.SendAsync("POST", Txn, Then(Put), ("Origin", "null"));
         var store = new ScriptedStore();
-        await using var node = await Node.StartAsync(store, View, Clock);
+        await using var node = await ApiNode.StartAsync(store, View, Clock);
         WriteResult[] ends =
             [new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x")];
         foreach (var end in ends)
@@ -377,7 +377,7 @@ public sealed class OpenApiTests : ApiTest
     private async Task ProvokeWatchesAsync()
     {
         var watch = new ScriptedWatch();
-        await using var node = await Node.StartAsync(_script, View, Clock, watches: watch);
+        await using var node = await ApiNode.StartAsync(_script, View, Clock, watches: watch);
         watch.Tell(new(WatchKind.Put, "t", Key.From("k"), 1, new(new byte[] { 1 }, Value.Binary)));
         watch.End();
         await node.SendAsync("GET", "/_/watch?snapshot=true&values=true");
@@ -393,7 +393,7 @@ public sealed class OpenApiTests : ApiTest
         await node.SendAsync("GET", "/_/watch");
     }
 
-    private async Task ProvokeByResultsAsync(Node node, string path)
+    private async Task ProvokeByResultsAsync(ApiNode node, string path)
     {
         var and = path.Contains('?') ? '&' : '?';
         WriteResult[] ends =
@@ -427,7 +427,7 @@ public sealed class OpenApiTests : ApiTest
         _script.Failure = null;
     }
 
-    private async Task ProvokeByResultsAsync(Node node)
+    private async Task ProvokeByResultsAsync(ApiNode node)
     {
         const string Get = """{"operations":[{"op":"get","key":"k"}]}""";
         WriteResult[] ends = [new WriteResult.NotApplied("x"), new WriteResult.Unknown("x")];
@@ -458,14 +458,14 @@ public sealed class OpenApiTests : ApiTest
         await node.SendAsync("POST", "/_/batch", Json(Get));
         await node.SendAsync("POST", "/clear");
         _script.Failure = null;
-        await using var full = await Node.StartAsync(
+        await using var full = await ApiNode.StartAsync(
             _script, View, Clock, limits => limits.MaxRequestBytes = 4 * 1024 * 1024);
         await full.SendAsync("POST", "/_/batch", Bytes(new byte[3 * 1024 * 1024], "application/json"));
         await full.SendAsync("POST", Restore, Bytes(new byte[3 * 1024 * 1024]), id);
     }
 
     /// <summary>Its only request a second is used up first.</summary>
-    private static async Task ProvokeRefusalsAsync(Node node)
+    private static async Task ProvokeRefusalsAsync(ApiNode node)
     {
         string[] operations =
         [
@@ -485,7 +485,7 @@ public sealed class OpenApiTests : ApiTest
 
     private static string Reserved(string path) => path == "/k" ? "/_%2Fk" : path.Replace("=k", "=_/k");
 
-    private Task<Answer> PostAsync(string target, params (string, string)[] headers) =>
+    private Task<ApiAnswer> PostAsync(string target, params (string, string)[] headers) =>
         Node.SendAsync("POST", target, null, headers);
 
     private sealed class BrokenView : IClusterView

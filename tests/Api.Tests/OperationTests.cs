@@ -55,7 +55,7 @@ public sealed class OperationTests : ApiTest
             var store = new MemoryStore(Clock);
             await given.ArrangeAsync(store);
             var limit = given.After!.Bytes.Length - 1;
-            await using var node = await Node.StartAsync(store, View, Clock, limits => limits.MaxValueBytes = limit);
+            await using var node = await ApiNode.StartAsync(store, View, Clock, limits => limits.MaxValueBytes = limit);
             (await SendAsync(node, given.Spelling)).IsProblem(409, "result-too-long");
             Assert.Equal(given.Before, await OperationCase.ValueAsync(store));
         }
@@ -68,7 +68,7 @@ public sealed class OperationTests : ApiTest
         foreach (var given in OperationCases.All.Where(one => one.Result is WriteResult.Committed { Value: not null }))
         {
             var store = new MemoryStore(Clock);
-            await using var node = await Node.StartAsync(store, View, Clock, l => l.MaxBatchAnswerBytes = 1024);
+            await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxBatchAnswerBytes = 1024);
             var put = $$"""{"op":"put","key":"k","value":"{{new string('x', 1024)}}"}""";
             var take = $$"""{"key":"k",{{given.Spelling.Members}}}""";
             var body = Json($$"""{"operations":[{{put}},{{take}},{{put}},{{take}}]}""");
@@ -92,7 +92,7 @@ public sealed class OperationTests : ApiTest
 
     protected override IKeyValueStore CreateStore() => _store = new(Clock);
 
-    private static Task<Answer> SendAsync(Node node, Spelling spelling)
+    private static Task<ApiAnswer> SendAsync(ApiNode node, Spelling spelling)
     {
         var (method, target) = (spelling.Request.Split(' ')[0], spelling.Request.Split(' ')[1]);
         var body = spelling.Change.Value is { } value ? Bytes(value.Bytes.ToArray(), value.ContentType) : null;

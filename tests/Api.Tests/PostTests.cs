@@ -139,6 +139,6 @@ public sealed class PostTests : ApiTest
         (await GetAsync("/_/key?name=a%00b")).Is(200);
     }
 
-    private Task<Answer> PostAsync(string target, params (string, string)[] headers) =>
+    private Task<ApiAnswer> PostAsync(string target, params (string, string)[] headers) =>
         Node.SendAsync("POST", target, null, headers);
 }

@@ -67,7 +67,7 @@ public sealed class PutTests : ApiTest
         var read = await Node.SendAsync("POST", "/_/batch", Json("""{"operations":[{"op":"get","key":"k"}]}"""));
         Assert.Contains(member, read.Is(200).Text);
         var watch = new ScriptedWatch();
-        await using var node = await Node.StartAsync(CreateStore(), View, Clock, watches: watch);
+        await using var node = await ApiNode.StartAsync(CreateStore(), View, Clock, watches: watch);
         watch.Tell(new(
             WatchKind.Put, "t", Key.From("k"), 1, new(Encoding.UTF8.GetBytes(value), Value.Json)));
         watch.End();
@@ -242,7 +242,7 @@ public sealed class PutTests : ApiTest
         (await PutAsync("/k", Text("x"), ("Content-Encoding", "identity"))).Is(201);
     }
 
-    private Task<Answer> PutTypedAsync(string json, string type) =>
+    private Task<ApiAnswer> PutTypedAsync(string json, string type) =>
         PutAsync("/k", Bytes(Encoding.UTF8.GetBytes(json), null), ("Content-Type", type));
 
     private static StringContent Batch(string value) =>

@@ -61,7 +61,7 @@ public sealed class RangeTests : ApiTest
         (await TakeAsync("")).Is(204);
         (await GetAsync($"{application}/r")).Is(200);
 
-        Task<Answer> TakeAsync(string more) => Node.SendAsync("POST", $"{application}/_/take?prefix=q/{more}");
+        Task<ApiAnswer> TakeAsync(string more) => Node.SendAsync("POST", $"{application}/_/take?prefix=q/{more}");
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class RangeTests : ApiTest
     {
         var store = new ScriptedStore { Write = new WriteResult.Unknown("No answer.") };
         store.Pages.Enqueue(new([new(Key.From("q/1"), new(new("7"u8.ToArray(), Value.Json), 3, null))], "q/1"));
-        await using var node = await Node.StartAsync(store, View, Clock);
+        await using var node = await ApiNode.StartAsync(store, View, Clock);
         var problem = (await node.SendAsync("POST", "/_/take?prefix=q/")).Is(504).Json;
         Assert.Equal(7, problem.GetProperty("value").GetInt32());
         Assert.Equal(Condition.At(3), store.LastChange!.Condition);

@@ -25,7 +25,7 @@ public sealed partial class ReleasedTests : ApiTest
     [Fact]
     public void The_contract_table_keeps_its_requests_and_the_members_of_their_answers() => Released.IsKept(
         "http",
-        from row in Table.Rows
+        from row in ContractTable.Rows
         where row.Status is < 400 or 404 or 409 or 412 or 422
         let parts = row.Headers.Prepend(row.Target).Append(row.Type).Append(row.Body).OfType<string>().Select(Short)
         let exchange = $"{row.Method} {string.Join(" | ", parts)} -> {row.Status}"

@@ -22,7 +22,7 @@ public sealed class ResultTests : ApiTest
     public async Task Every_outcome_of_a_change_has_its_answer(WriteResult end, int status, string name)
     {
         _store.Write = end;
-        List<Answer> answers = [await Node.SendAsync("POST", "/k?op=increment")];
+        List<ApiAnswer> answers = [await Node.SendAsync("POST", "/k?op=increment")];
         if (status != 409) answers.Add(await PutAsync("/k", "1"));
         // A delete and a clear need no room.
         if (status is not (409 or 507)) answers.Add(await DeleteAsync("/k", ("If-Match", "*")));
@@ -112,7 +112,7 @@ public sealed class ResultTests : ApiTest
     public async Task A_defect_is_a_problem_without_a_stack_trace_and_its_cause_is_in_the_log()
     {
         _store.Failure = new InvalidOperationException("the secret cause");
-        Answer[] answers = [await GetAsync("/k"), await PutAsync("/k", "1"), await DeleteAsync("/k")];
+        ApiAnswer[] answers = [await GetAsync("/k"), await PutAsync("/k", "1"), await DeleteAsync("/k")];
         foreach (var answer in answers)
             Assert.DoesNotContain("secret", answer.IsProblem(500, "internal"));
         Assert.Equal(3, Node.Log.Errors.Count);

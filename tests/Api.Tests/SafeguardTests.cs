@@ -166,6 +166,6 @@ public sealed class SafeguardTests : ApiTest
         }
     }
 
-    private Task<Answer> SendAsync(string method, string target) =>
+    private Task<ApiAnswer> SendAsync(string method, string target) =>
         method == "PUT" ? PutAsync(target, "2") : Node.SendAsync(method, target);
 }

@@ -36,7 +36,7 @@ public sealed class SlowClientTests : ApiTest
     public async Task A_client_that_holds_what_others_need_is_cut_off_sooner(int mebibytes, int others)
     {
         var time = new RecordedTime();
-        await using var node = await Node.StartAsync(
+        await using var node = await ApiNode.StartAsync(
             new MemoryStore(time), View, time, limits => limits.MaxRequestBytes = mebibytes * 1024L * 1024);
         // A page holds four of them. With their escapes it is far longer than the buffers of a connection.
         var escaped = new string('\0', Limits.ValueBytes / 3).PadRight(Limits.ValueBytes, 'x');
@@ -61,7 +61,7 @@ public sealed class SlowClientTests : ApiTest
     {
         const int MiB = 1024 * 1024;
         var time = new RecordedTime();
-        await using var node = await Node.StartAsync(
+        await using var node = await ApiNode.StartAsync(
             new MemoryStore(time), View, time, limits => limits.MaxRequestBytes = 30 * MiB);
         var request = "POST /_/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
             + $"Content-Length: {(5 * MiB) + 1}\r\n\r\n{new string(' ', 5 * MiB)}";
@@ -73,7 +73,7 @@ public sealed class SlowClientTests : ApiTest
         Assert.Equal("HTTP/1.1 503 Se", await answer);
     }
 
-    private static async Task IsCutOffSoonAsync(Node node, RecordedTime time)
+    private static async Task IsCutOffSoonAsync(ApiNode node, RecordedTime time)
     {
         await Poll.UntilAsync("the node does not wait long", () => time.Waits.Contains(Soon));
         await Poll.UntilAsync("the client is cut off", () =>

@@ -22,7 +22,7 @@ public sealed class TableTests : ApiTest
     [Fact, Tier(2)]
     public async Task An_answer_that_differs_is_noticed()
     {
-        await using var other = await Node.StartAsync(new ScriptedStore(), View, Clock);
+        await using var other = await ApiNode.StartAsync(new ScriptedStore(), View, Clock);
         using var http = new HttpClient();
         Assert.NotEmpty(await ContractRun.DifferencesAsync(http, other.Address.Authority));
         Assert.NotEmpty(await Transcript.DifferencesAsync("http.md", other.Address.Authority));

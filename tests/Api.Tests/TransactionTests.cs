@@ -80,10 +80,10 @@ public sealed class TransactionTests : ApiTest
         Assert.Equal("r/1", (await TakeAsync("first", "r/")).Json.GetProperty("key").GetString());
         Assert.Equal(0, (await GetAsync($"{application}/_/keys")).Json.GetProperty("keys").GetArrayLength());
 
-        Task<Answer> TakeAsync(string id, string prefix = "q/") =>
+        Task<ApiAnswer> TakeAsync(string id, string prefix = "q/") =>
             Node.SendAsync("POST", $"{application}/_/take?prefix={prefix}", null, ("Idempotency-Key", id));
     }
 
-    private Task<Answer> TransactAsync(string body, string id = "id") => Node.SendAsync(
+    private Task<ApiAnswer> TransactAsync(string body, string id = "id") => Node.SendAsync(
         "POST", "/_/txn", Json(body.Replace("PUT", Put).Replace('\'', '"')), ("Idempotency-Key", id));
 }

@@ -8,9 +8,9 @@ public sealed class WatchTests : IAsyncLifetime
     private static readonly TimeSpan Patience = Poll.Patience;
 
     private readonly ScriptedWatch _watch = new();
-    private Node _node = null!;
+    private ApiNode _node = null!;
 
-    public async Task InitializeAsync() => _node = await Node.StartAsync(
+    public async Task InitializeAsync() => _node = await ApiNode.StartAsync(
         new ScriptedStore(), new FixedView(), TimeProvider.System, watches: _watch);
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
@@ -178,7 +178,7 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.InRange(_watch.Untaken, Events / 2, Events);
     }
 
-    private Task<Answer> GetAsync(string target) => _node.SendAsync("GET", target);
+    private Task<ApiAnswer> GetAsync(string target) => _node.SendAsync("GET", target);
 
     /// <summary>The complete stream: the store has no more events.</summary>
     private async Task<string> AllAsync(string target)

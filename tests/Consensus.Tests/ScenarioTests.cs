@@ -20,7 +20,7 @@ public sealed class ScenarioTests
     {
         var scenario = Script.All().Single(s => s.File == file && s.Title == title);
         Assert.NotEmpty(scenario.Steps);
-        var world = new World();
+        var world = new ScriptWorld();
         var transcript = new StringBuilder();
         foreach (var step in scenario.Steps)
         {
@@ -38,10 +38,10 @@ public sealed class ScenarioTests
     {
         string[] lines = ["== t", "prepare to=A ballot=2.B", "---- promise 3.B accepted=none"];
         var scenario = Script.Parse("-", lines).Single();
-        Assert.NotEqual(scenario.Steps[0].Expected, new World().Do(scenario.Steps[0].Command));
+        Assert.NotEqual(scenario.Steps[0].Expected, new ScriptWorld().Do(scenario.Steps[0].Command));
     }
 
     [Fact]
     public void A_word_that_no_command_reads_is_a_slip() =>
-        Assert.Throws<FormatException>(() => new World().Do("prepare to=A ballot=2.B balot=3.B"));
+        Assert.Throws<FormatException>(() => new ScriptWorld().Do("prepare to=A ballot=2.B balot=3.B"));
 }

@@ -5,9 +5,10 @@ using OrleansKv.Faults.Network;
 namespace OrleansKv.Faults;
 
 /// <summary>A run that takes minutes: only with `./test.sh --faults`.</summary>
-public sealed class SoakFactAttribute : TierFactAttribute
+public sealed class FaultSoakFactAttribute : TierFactAttribute
 {
-    public SoakFactAttribute() : base(3) => Skip = Settings.Minutes is null ? "Only with KV_FAULTS=<minutes>." : null;
+    public FaultSoakFactAttribute() : base(3) =>
+        Skip = Settings.Minutes is null ? "Only with KV_FAULTS=<minutes>." : null;
 }
 
 /// <summary>The comparison with etcd: only with `./test.sh --compare-etcd`.</summary>

@@ -2,7 +2,7 @@ namespace OrleansKv.Faults;
 
 public sealed class SoakTests
 {
-    [SoakFact, Trait("OnRequest", "faults")]
+    [FaultSoakFact, Trait("OnRequest", "faults")]
     public async Task Random_faults_violate_no_guarantee()
     {
         Results.Append("progress.log", $"seed {Settings.Seed}, {Settings.Minutes} minutes");

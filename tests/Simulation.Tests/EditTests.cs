@@ -9,7 +9,7 @@ public sealed class EditTests
 
     [Fact, Tier(2)]
     public void Every_control_finds_its_code() =>
-        Assert.All(MutantBuild.All.Select(Sources.ProblemOf).OfType<string>(), problem => Assert.Fail(problem));
+        Assert.All(MutantBuild.All.Select(EmbeddedSources.ProblemOf).OfType<string>(), problem => Assert.Fail(problem));
 
     [Theory]
     [InlineData("Result IsWon() => votes >= _quorum;", "Result IsWon() => votes >= _quorum - 1;")]

@@ -77,7 +77,7 @@ public sealed class ApplicationTests : SecuredTest
         (await PutAsync("carts", "/cart/1", 1)).Is(403);
     }
 
-    private Task<Answer> PutAsync(string token, string target, int value) =>
+    private Task<ApiAnswer> PutAsync(string token, string target, int value) =>
         SendAsync(token, "PUT", target, Json($$"""{"value":{{value}}}"""));
 
     private async Task CreateAsync(string name, string limits) => (await SendAsync(

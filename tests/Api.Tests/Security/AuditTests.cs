@@ -56,12 +56,12 @@ public sealed class AuditTests : SecuredTest
     [Fact]
     public async Task Without_tokens_the_client_is_anonymous()
     {
-        await using var open = await Node.StartAsync(new MemoryStore(Time), View, Time);
+        await using var open = await ApiNode.StartAsync(new MemoryStore(Time), View, Time);
         await open.SendAsync("POST", "/clear");
         await open.SendAsync("GET", "/_/cluster");
         await open.SendAsync("PUT", "/k", Json("""{"value":1}"""));
         Assert.Equal(["Requested by an anonymous client at 127.0.0.1: POST /clear"], open.Log.Audit);
     }
 
-    private Task<Answer> RestoreAsync() => SendAsync("admin", "POST", "/_/restore");
+    private Task<ApiAnswer> RestoreAsync() => SendAsync("admin", "POST", "/_/restore");
 }

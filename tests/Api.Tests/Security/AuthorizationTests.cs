@@ -97,7 +97,7 @@ public sealed class AuthorizationTests : SecuredTest
         ShowAs("B", Node);
         var status = (await SendAsync("reader", "GET", "/_/cluster")).Is(200).Text;
         Assert.Equal(status, await ShownAsync("B"));
-        await using var other = await Node.StartAsync(
+        await using var other = await ApiNode.StartAsync(
             new MemoryStore(Time), View, Time, system: new MemorySystem()); // where this token does not exist
         ShowAs("C", other);
         Assert.Equal("null", await ShownAsync("C"));
@@ -108,7 +108,7 @@ public sealed class AuthorizationTests : SecuredTest
             return await answer.Content.ReadAsStringAsync();
         }
 
-        void ShowAs(string name, Node node) => View.Status = View.Status with
+        void ShowAs(string name, ApiNode node) => View.Status = View.Status with
         {
             Nodes = [.. View.Status.Nodes, new(name, "up", true, node.Address.Authority, 0, true, 5, 4096, null)],
         };

@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Tests.Security;
 /// <summary>A node that asks for tokens; the secret of each token is its name.</summary>
 public abstract class SecuredTest : IAsyncLifetime
 {
-    private Node? _node;
+    private ApiNode? _node;
 
     protected FakeTimeProvider Time { get; } = new();
 
@@ -16,21 +16,21 @@ public abstract class SecuredTest : IAsyncLifetime
 
     protected FixedView View { get; } = new();
 
-    protected Node Node => _node!;
+    protected ApiNode Node => _node!;
 
     public async Task InitializeAsync()
     {
         Settings.Add(
             ("reader", Role.Read, []), ("writer", Role.Write, []), ("admin", Role.Admin, []),
             ("app-reader", Role.Read, ["app/"]), ("app-writer", Role.Write, ["app/", "ab/"]));
-        _node = await Node.StartAsync(
+        _node = await ApiNode.StartAsync(
             new MemoryStore(Time), View, Time, watches: Watch, system: Settings);
     }
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 
     /// <param name="token">Null: none is sent.</param>
-    protected Task<Answer> SendAsync(string? token, string method, string target, HttpContent? body = null) =>
+    protected Task<ApiAnswer> SendAsync(string? token, string method, string target, HttpContent? body = null) =>
         token is null
             ? Node.SendAsync(method, target, body)
             : Node.SendAsync(method, target, body, ("Authorization", $"Bearer {token}"));

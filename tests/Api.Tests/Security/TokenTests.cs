@@ -75,7 +75,7 @@ public sealed class TokenTests : SecuredTest
     [Fact]
     public async Task A_token_that_was_revoked_at_another_node_is_refused_after_ten_seconds()
     {
-        await using var other = await Node.StartAsync(
+        await using var other = await ApiNode.StartAsync(
             new MemoryStore(Time), new FixedView(), Time, system: Settings);
         Assert.Equal(404, (await SendAsync("reader", "GET", "/k")).Status);
         (await other.SendAsync("DELETE", "/_/tokens?name=reader", null, ("Authorization", "Bearer admin"))).Is(204);
@@ -176,7 +176,7 @@ public sealed class TokenTests : SecuredTest
         (await SendAsync("admin", "POST", "/_/tokens", Json(text))).IsProblem(400, "bad-request");
     }
 
-    private Task<Answer> CreateAsync(
+    private Task<ApiAnswer> CreateAsync(
         string name, string prefixes = "[]", string? secret = null, string role = "read")
     {
         var hash = MemorySystem.HashOf(secret ?? name);

@@ -6,7 +6,7 @@ namespace OrleansKv.Api.Tests.Support;
 /// <summary>A test with a node of its own on a store in memory.</summary>
 public abstract class ApiTest : IAsyncLifetime
 {
-    private Node? _node;
+    private ApiNode? _node;
 
     protected ManualClock Clock { get; } = new();
 
@@ -17,10 +17,10 @@ public abstract class ApiTest : IAsyncLifetime
     /// <summary>Null: the store keeps none.</summary>
     protected virtual IHistoryStore? HistoryStore => null;
 
-    protected Node Node => _node!;
+    protected ApiNode Node => _node!;
 
     public async Task InitializeAsync() =>
-        _node = await Node.StartAsync(CreateStore(), View, Clock, control: Control, histories: HistoryStore);
+        _node = await ApiNode.StartAsync(CreateStore(), View, Clock, control: Control, histories: HistoryStore);
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 
@@ -33,15 +33,15 @@ public abstract class ApiTest : IAsyncLifetime
 
     protected static ByteArrayContent Text(string body) => Bytes(Encoding.UTF8.GetBytes(body), "text/plain");
 
-    protected Task<Answer> PutAsync(string target, string value, params (string, string)[] headers) =>
+    protected Task<ApiAnswer> PutAsync(string target, string value, params (string, string)[] headers) =>
         Node.SendAsync("PUT", target, Json($$"""{"value":{{value}}}"""), headers);
 
-    protected Task<Answer> PutAsync(string target, HttpContent body, params (string, string)[] headers) =>
+    protected Task<ApiAnswer> PutAsync(string target, HttpContent body, params (string, string)[] headers) =>
         Node.SendAsync("PUT", target, body, headers);
 
-    protected Task<Answer> GetAsync(string target, params (string, string)[] headers) =>
+    protected Task<ApiAnswer> GetAsync(string target, params (string, string)[] headers) =>
         Node.SendAsync("GET", target, null, headers);
 
-    protected Task<Answer> DeleteAsync(string target, params (string, string)[] headers) =>
+    protected Task<ApiAnswer> DeleteAsync(string target, params (string, string)[] headers) =>
         Node.SendAsync("DELETE", target, null, headers);
 }

@@ -26,7 +26,7 @@ public static class Contract
         from operation in path.Value.EnumerateObject()
         select $"{operation.Name.ToUpperInvariant()} {path.Name}";
 
-    public static void Check(string method, string target, Answer answer)
+    public static void Check(string method, string target, ApiAnswer answer)
     {
         if (answer.Status == 400 && answer.Body.Length == 0 && answer.ContentType is null && method != "HEAD")
             return; // refused by the server, before the contract begins
@@ -48,7 +48,7 @@ public static class Contract
     }
 
     /// <summary>A request without a documented operation can be refused because of its token too.</summary>
-    private static bool CheckRefusal(string method, Answer answer, bool isDocumented)
+    private static bool CheckRefusal(string method, ApiAnswer answer, bool isDocumented)
     {
         var name = answer.Status switch
         {
@@ -64,7 +64,7 @@ public static class Contract
     }
 
     /// <summary>A request without a documented operation is a 404 for the reserved prefix, or a 405.</summary>
-    private static void CheckUnknown(string method, Answer answer)
+    private static void CheckUnknown(string method, ApiAnswer answer)
     {
         if (method == "HEAD") return; // whatever GET has
         Assert.True(answer.Status is 400 or 404 or 405 or 413, $"{method}: {answer.Status} {answer.Text}");
@@ -89,7 +89,7 @@ public static class Contract
         return item.TryGetProperty(method.ToLowerInvariant(), out var operation) ? operation : null;
     }
 
-    private static void CheckHeaders(string id, JsonElement response, Answer answer)
+    private static void CheckHeaders(string id, JsonElement response, ApiAnswer answer)
     {
         if (!response.TryGetProperty("headers", out var headers)) return;
         foreach (var header in headers.EnumerateObject())
@@ -105,7 +105,7 @@ public static class Contract
         }
     }
 
-    private static void CheckBody(string id, JsonElement response, Answer answer)
+    private static void CheckBody(string id, JsonElement response, ApiAnswer answer)
     {
         if (!response.TryGetProperty("content", out var content))
         {

@@ -11,7 +11,7 @@ public static class RawHttp
 
     /// <summary>Sends Latin-1 bytes and reads one answer, which must come without more.</summary>
     /// <exception cref="IOException">The server closed the connection instead.</exception>
-    public static async Task<Answer> SendAsync(IPEndPoint server, string request)
+    public static async Task<ApiAnswer> SendAsync(IPEndPoint server, string request)
     {
         using var limit = new CancellationTokenSource(Deadline);
         using var socket = new TcpClient();
@@ -21,7 +21,7 @@ public static class RawHttp
         return await ReadAsync(stream, request.StartsWith("HEAD", StringComparison.Ordinal), limit.Token);
     }
 
-    private static async Task<Answer> ReadAsync(
+    private static async Task<ApiAnswer> ReadAsync(
         NetworkStream stream, bool isHead, CancellationToken cancellation)
     {
         var head = await ReadHeadAsync(stream, cancellation);

@@ -14,7 +14,7 @@ public sealed class SlowClient : IDisposable
     }
 
     /// <param name="request">All that it sends, unless it is told to continue.</param>
-    public static async Task<SlowClient> SendAsync(Node node, string request)
+    public static async Task<SlowClient> SendAsync(ApiNode node, string request)
     {
         var client = new SlowClient();
         await client._socket.ConnectAsync(IPAddress.Loopback, node.Address.Port).Soon();
@@ -24,7 +24,7 @@ public sealed class SlowClient : IDisposable
     }
 
     /// <returns>When the answer has begun. The client reads no more of it.</returns>
-    public static async Task<SlowClient> ReadAsync(Node node, string request)
+    public static async Task<SlowClient> ReadAsync(ApiNode node, string request)
     {
         var client = await SendAsync(node, request);
         Assert.Equal("HTTP/1.1 200 OK", await client.BeginningOfAnswerAsync());

@@ -40,7 +40,7 @@ public sealed class DistributedLockTests
     }
 
     [Fact]
-    public Task A_waiter_follows_a_holder_that_is_told_of_its_loss() => World.RunAsync(async world =>
+    public Task A_waiter_follows_a_holder_that_is_told_of_its_loss() => LockWorld.RunAsync(async world =>
     {
         var (a, b) = (world.Join("a"), world.Join("b"));
         await using var first = await new OrleansKvLockProvider(a, a.Options).AcquireLockAsync("job");

@@ -37,12 +37,12 @@ public sealed class LockSimulation(ITestOutputHelper output)
     private static async Task<Run> RunAsync(int seed, double skew)
     {
         Run? run = null;
-        await World.RunAsync(world => (run = new(world, skew)).AllAsync(), seed);
+        await LockWorld.RunAsync(world => (run = new(world, skew)).AllAsync(), seed);
         return run!;
     }
 
     /// <param name="skew">The time of the store jumps within so many seconds.</param>
-    private sealed class Run(World world, double skew)
+    private sealed class Run(LockWorld world, double skew)
     {
         private readonly List<(Participant Owner, LockLease Lease, CancellationToken Copy)> _leases = [];
 
@@ -65,7 +65,7 @@ public sealed class LockSimulation(ITestOutputHelper output)
             world.Committed += OnCommitted;
             Jump();
             var clears = _random.Next(4) == 0;
-            if (clears) world.After(World.Seconds(_random.NextDouble() * 10), Clear);
+            if (clears) world.After(LockWorld.Seconds(_random.NextDouble() * 10), Clear);
             await Task.WhenAll(Enumerable.Range(0, 3).Select(i => TakeTurnsAsync(world.Join($"p{i}", 2 + i))));
             if (!clears && Counter(world.Read("counter")) != _updates) Violations.Add("a stale update was accepted");
         }
@@ -75,8 +75,8 @@ public sealed class LockSimulation(ITestOutputHelper output)
 
         private void Jump()
         {
-            world.Skew = World.Seconds(_random.Next(2) * skew);
-            world.After(World.Seconds(_random.NextDouble() * 3), Jump);
+            world.Skew = LockWorld.Seconds(_random.Next(2) * skew);
+            world.After(LockWorld.Seconds(_random.NextDouble() * 3), Jump);
         }
 
         private void Clear()

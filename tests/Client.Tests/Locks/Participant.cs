@@ -17,9 +17,9 @@ internal readonly record struct Trip(double There = 0.001, double Back = 0.001)
 /// </summary>
 internal sealed class Participant : IKeyValueClient
 {
-    private readonly World _world;
+    private readonly LockWorld _world;
 
-    public Participant(World world, string name, TimeSpan timeToLive)
+    public Participant(LockWorld world, string name, TimeSpan timeToLive)
     {
         (_world, Clock) = (world, new(world));
         Options = new() { Value = name, TimeToLive = timeToLive, TimeProvider = Clock };
@@ -44,7 +44,7 @@ internal sealed class Participant : IKeyValueClient
         this.AcquireLockAsync("job", Options, stop);
 
     public Task<LockLease?> TryAcquireAsync(double wait = 0) =>
-        this.TryAcquireLockAsync("job", World.Seconds(wait), Options);
+        this.TryAcquireLockAsync("job", LockWorld.Seconds(wait), Options);
 
     /// <summary>The next such request takes this trip.</summary>
     public void Once(string request, Trip trip) => Network = sent =>
@@ -132,12 +132,12 @@ internal sealed class Participant : IKeyValueClient
     {
         _world.Requests++;
         var (trip, answer) = (Network(request), new TaskCompletionSource<T>());
-        _world.After(World.Seconds(trip.There), () =>
+        _world.After(LockWorld.Seconds(trip.There), () =>
         {
             var result = apply();
-            Clock.After(World.Seconds(trip.Back), () => answer.TrySetResult(result));
+            Clock.After(LockWorld.Seconds(trip.Back), () => answer.TrySetResult(result));
         });
-        Clock.After(deadline ?? World.Seconds(10), () => answer.TrySetResult(unanswered));
+        Clock.After(deadline ?? LockWorld.Seconds(10), () => answer.TrySetResult(unanswered));
         return answer.Task.WaitAsync(stop);
     }
 }

@@ -8,7 +8,7 @@ public sealed class StoppedWorkTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public Task After_a_loss_it_runs_again(bool isCutOff) => World.RunAsync(async world =>
+    public Task After_a_loss_it_runs_again(bool isCutOff) => LockWorld.RunAsync(async world =>
     {
         var (a, tokens) = (world.Join("a", 5), new List<long>());
         await a.RunWhileLeaderAsync("job", async (lease, stop) =>
@@ -24,7 +24,7 @@ public sealed class StoppedWorkTests
     });
 
     [Fact]
-    public Task A_failure_ends_the_call_if_the_work_itself_has_released_the_lease() => World.RunAsync(async world =>
+    public Task A_failure_ends_the_call_if_the_work_itself_has_released_the_lease() => LockWorld.RunAsync(async world =>
     {
         var a = world.Join("a");
         await Assert.ThrowsAsync<FormatException>(() => a.RunWhileLeaderAsync("job", async (lease, _) =>

@@ -7,7 +7,8 @@ using OrleansKv.Silo.Membership;
 namespace OrleansKv.Cluster.Tests.Membership;
 
 /// <summary>The table in the store itself: each silo reads and writes it at another node.</summary>
-public sealed class QuorumTableTests(ThreeReplicas replicas) : TableTests, IClassFixture<ThreeReplicas>, IAsyncLifetime
+public sealed class QuorumTableTests(NodesWithoutSilos replicas)
+    : TableTests, IClassFixture<NodesWithoutSilos>, IAsyncLifetime
 {
     /// <summary>No test finds the table of another.</summary>
     private readonly string _cluster = $"{Guid.NewGuid():N}";

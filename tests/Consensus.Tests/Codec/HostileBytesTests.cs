@@ -27,7 +27,7 @@ public sealed class HostileBytesTests
     {
         foreach (var seed in Fuzz.Seeds(Usually, inputs: 3))
         {
-            var (samples, random) = (new Samples(seed), new Random(seed));
+            var (samples, random) = (new RandomMessages(seed), new Random(seed));
             byte[][] messages =
                 [Bytes.Of(samples.Request()), Bytes.Of(samples.Reply()), Bytes.Of(samples.Register())];
             foreach (var bytes in messages)
@@ -44,7 +44,7 @@ public sealed class HostileBytesTests
     {
         for (var seed = 0; seed < 20; seed++)
         {
-            var samples = new Samples(seed);
+            var samples = new RandomMessages(seed);
             var (request, reply, register) =
                 (Bytes.Of(samples.Request()), Bytes.Of(samples.Reply()), Bytes.Of(samples.Register()));
             for (var at = 0; at < request.Length; at++)

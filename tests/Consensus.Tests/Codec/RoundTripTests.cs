@@ -13,7 +13,7 @@ public sealed class RoundTripTests
     {
         for (var seed = 0; seed < Seeds; seed++)
         {
-            var samples = new Samples(seed);
+            var samples = new RandomMessages(seed);
             var (request, reply, register) = (samples.Request(), samples.Reply(), samples.Register());
             Same(seed, request, Bytes.Request(Bytes.Of(request)));
             Same(seed, reply, Bytes.Reply(Bytes.Of(reply)));

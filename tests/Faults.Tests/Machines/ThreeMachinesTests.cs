@@ -10,7 +10,7 @@ namespace OrleansKv.Faults.Machines;
 /// docs/installing.md, Three machines. Each run of kv is a new process, which has two seconds for its first TLS
 /// handshake. Beside the load of another test, that is not always enough.
 /// </remarks>
-[Collection(WholeMachineCollection.Name)]
+[Collection(ExclusiveCollection.Name)]
 public sealed class ThreeMachinesTests(ThreeMachines machines, ITestOutputHelper output)
     : IClassFixture<ThreeMachines>, IAsyncLifetime
 {

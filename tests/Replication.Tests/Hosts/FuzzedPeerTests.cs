@@ -31,7 +31,7 @@ public sealed class FuzzedPeerTests
 
     private static byte[] Request(int seed)
     {
-        var (samples, random) = (new Samples(seed), new Random(seed));
+        var (samples, random) = (new RandomMessages(seed), new Random(seed));
         var to = new ByteWriter();
         PeerRequestCodec.Write(to, new PeerRequest.Protocol(samples.Request()));
         var bytes = to.ToArray();

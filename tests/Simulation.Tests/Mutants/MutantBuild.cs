@@ -88,12 +88,12 @@ public sealed class MutantBuild
 
     private static byte[] Emit()
     {
-        var outdated = All.Select(Sources.ProblemOf).OfType<string>().ToList();
+        var outdated = All.Select(EmbeddedSources.ProblemOf).OfType<string>().ToList();
         if (outdated.Count > 0) throw new InvalidOperationException(string.Join('\n', outdated));
         var changed = All
-            .SelectMany(m => Sources.With(m).Select(s => (File: s.Key, Number: Numbers[m.Name], Text: s.Value)))
+            .SelectMany(m => EmbeddedSources.With(m).Select(s => (File: s.Key, Number: Numbers[m.Name], Text: s.Value)))
             .ToLookup(m => m.File, m => (m.Number, m.Text));
-        var switched = Sources.All.Select(s =>
+        var switched = EmbeddedSources.All.Select(s =>
             Parse(changed.Contains(s.Key) ? Switched.Text(s.Value, changed[s.Key]) : s.Value, s.Key));
         var sources = KnobRewriter.Rewrite([.. switched]);
         CSharpGeneratorDriver

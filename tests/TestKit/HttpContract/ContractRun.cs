@@ -9,7 +9,7 @@ public static class ContractRun
         HttpClient http, string address, IEnumerable<string>? nodes = null)
     {
         var differences = new List<string>();
-        foreach (var row in Table.Rows)
+        foreach (var row in ContractTable.Rows)
         {
             if (row.Status == 200 && row.Target.Contains("consistency=local"))
                 foreach (var node in nodes ?? [address])

@@ -1,4 +1,4 @@
-using static OrleansKv.TestKit.HttpContract.Table;
+using static OrleansKv.TestKit.HttpContract.ContractTable;
 
 namespace OrleansKv.TestKit.HttpContract;
 

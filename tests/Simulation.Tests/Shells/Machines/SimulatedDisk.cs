@@ -40,7 +40,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     public Guid Id => Content.Identity.DiskId;
 
     /// <summary>The next life's view of it, with the next boot number.</summary>
-    public SimulatedStore Open(Func<Fiber> writer, Func<SeenDisks?> seen)
+    public OpenedDisk Open(Func<Fiber> writer, Func<SeenDisks?> seen)
     {
         Content = Content.Restart(world.NewStart());
         Keep();
@@ -110,7 +110,7 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
 }
 
 /// <summary>One life's view of the disk: a commit takes a while, and the writer waits for it.</summary>
-internal sealed class SimulatedStore(
+internal sealed class OpenedDisk(
     ShellWorld world, SimulatedDisk disk, MemoryStore content, Func<Fiber> writer, Func<SeenDisks?> seen)
     : IAcceptorStore
 {

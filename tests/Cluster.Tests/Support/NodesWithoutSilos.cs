@@ -3,11 +3,11 @@ using OrleansKv.Replication;
 namespace OrleansKv.Cluster.Tests.Support;
 
 /// <summary>Three nodes in this process without silos.</summary>
-public sealed class ThreeReplicas : IAsyncLifetime
+public sealed class NodesWithoutSilos : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
 
-    public ThreeReplicas()
+    public NodesWithoutSilos()
     {
         var addresses = SiloNode.NewAddresses();
         Nodes = [.. addresses.Keys.Order().Select(id => new SiloNode(id, addresses, _folder[id.ToString()]))];

@@ -7,7 +7,7 @@ namespace OrleansKv.TestKit.HttpContract;
 /// The contract as requests and their answers, in order, on keys that are not used otherwise. The same table is
 /// run against every kind of node.
 /// </summary>
-public static class Table
+public static class ContractTable
 {
     private const string Json = "application/json";
     private static readonly string Kilobyte = new('k', 1014);

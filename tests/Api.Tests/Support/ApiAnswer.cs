@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>A whole answer, read to its end.</summary>
-public sealed record Answer(int Status, HttpResponseMessage Message, byte[] Body)
+public sealed record ApiAnswer(int Status, HttpResponseMessage Message, byte[] Body)
 {
     public string Text => Encoding.UTF8.GetString(Body);
 
@@ -20,7 +20,7 @@ public sealed record Answer(int Status, HttpResponseMessage Message, byte[] Body
             ? string.Join(", ", values)
             : null;
 
-    public Answer Is(int status)
+    public ApiAnswer Is(int status)
     {
         Assert.True(status == Status, $"{status} expected, not {Status}: {Text}");
         return this;

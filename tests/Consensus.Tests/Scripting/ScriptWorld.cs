@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>Three replicas A, B and C with proposers, driven by the commands of a script.</summary>
-public sealed class World
+public sealed class ScriptWorld
 {
     private readonly Dictionary<NodeId, ScriptedReplica> _replicas = new()
     {

@@ -8,12 +8,12 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>The endpoints in a real server on a free port of the loopback.</summary>
-public sealed class Node : IAsyncDisposable
+public sealed class ApiNode : IAsyncDisposable
 {
     private readonly WebApplication _app;
     private readonly HttpClient _client = new();
 
-    private Node(WebApplication app, NodeLog log) => (_app, Log) = (app, log);
+    private ApiNode(WebApplication app, NodeLog log) => (_app, Log) = (app, log);
 
     public NodeLog Log { get; }
 
@@ -27,7 +27,7 @@ public sealed class Node : IAsyncDisposable
 
     public Uri Address => new(_app.Urls.First());
 
-    public static async Task<Node> StartAsync(
+    public static async Task<ApiNode> StartAsync(
         IKeyValueStore store, IClusterView view, TimeProvider clock, Action<LimitOptions>? configure = null,
         IWatchable? watches = null, AllowedHosts? hosts = null, IClusterControl? control = null,
         ISystemStore? system = null, IMetricsText? metrics = null, IHistoryStore? histories = null)
@@ -42,7 +42,7 @@ public sealed class Node : IAsyncDisposable
         if (metrics is not null) builder.Services.AddSingleton(metrics);
         builder.Logging.ClearProviders();
         var app = builder.Build();
-        var node = new Node(app, log);
+        var node = new ApiNode(app, log);
         app.Services.GetRequiredService<ILoggerFactory>().AddProvider(node.Log);
         app.Use(node.CountAsync);
         app.MapKeyValueApi();
@@ -51,14 +51,14 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <param name="target">Path and query, sent exactly as they are written.</param>
-    public Task<Answer> SendAsync(
+    public Task<ApiAnswer> SendAsync(
         string method,
         string target,
         HttpContent? content = null,
         params (string Name, string Value)[] headers) =>
         SendAsync(method, target, content, CancellationToken.None, headers);
 
-    public async Task<Answer> SendAsync(
+    public async Task<ApiAnswer> SendAsync(
         string method,
         string target,
         HttpContent? content,
@@ -73,7 +73,7 @@ public sealed class Node : IAsyncDisposable
                 request.Content!.Headers.TryAddWithoutValidation(name, value);
         var message = await _client.SendAsync(request, cancellation);
         var body = await message.Content.ReadAsByteArrayAsync(cancellation);
-        var answer = new Answer((int)message.StatusCode, message, body);
+        var answer = new ApiAnswer((int)message.StatusCode, message, body);
         Contract.Check(method, target, answer);
         return answer;
     }
@@ -91,7 +91,7 @@ public sealed class Node : IAsyncDisposable
     public Task StopAsync() => _app.StopAsync();
 
     /// <summary>Sends raw bytes on a new connection.</summary>
-    public Task<Answer> RawAsync(string request) =>
+    public Task<ApiAnswer> RawAsync(string request) =>
         RawHttp.SendAsync(new(IPAddress.Loopback, Address.Port), request);
 
     public async ValueTask DisposeAsync()

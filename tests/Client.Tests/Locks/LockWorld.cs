@@ -4,14 +4,14 @@ namespace OrleansKv.Client.Tests.Locks;
 /// A store and its clients in virtual time, on one thread: every timer and message is a step in one queue, so a seed
 /// repeats exactly. The entries change by the store's own rules.
 /// </summary>
-internal sealed class World
+internal sealed class LockWorld
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
 
     private readonly PriorityQueue<Action, (TimeSpan At, long Order)> _steps = new();
     private long _order;
 
-    private World(int seed) => (Random, Store) = (new(seed), new(new StoreClock(this)));
+    private LockWorld(int seed) => (Random, Store) = (new(seed), new(new StoreClock(this)));
 
     /// <summary>A change was committed: its key, its result, and the process that sent it.</summary>
     public event Action<string, WriteResult.Committed, Participant>? Committed;
@@ -28,9 +28,9 @@ internal sealed class World
     public int Requests { get; set; }
 
     /// <summary>On a thread without a synchronization context, where every continuation runs inline.</summary>
-    public static Task RunAsync(Func<World, Task> scenario, int seed = 0) => Task.Run(() =>
+    public static Task RunAsync(Func<LockWorld, Task> scenario, int seed = 0) => Task.Run(() =>
     {
-        var world = new World(seed);
+        var world = new LockWorld(seed);
         var run = scenario(world);
         while (!run.IsCompleted)
         {
@@ -77,7 +77,7 @@ internal sealed class World
 
     private static T Done<T>(ValueTask<T> task) => task.IsCompleted ? task.Result : throw new NotSupportedException();
 
-    private sealed class StoreClock(World world) : TimeProvider
+    private sealed class StoreClock(LockWorld world) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => world.StoreTime;
     }
@@ -86,13 +86,13 @@ internal sealed class World
 /// <summary>
 /// The clock of a process that can be stopped. Its steady clock drifts by up to 1%, and its time of day jumps by days.
 /// </summary>
-internal sealed class ProcessClock(World world) : TimeProvider
+internal sealed class ProcessClock(LockWorld world) : TimeProvider
 {
     private readonly double _rate = 0.99 + (world.Random.NextDouble() / 50);
     private readonly long _origin = world.Random.Next();
     private TimeSpan _stoppedUntil;
 
-    public bool IsStopped => world.Now <= _stoppedUntil + World.Seconds(0.001);
+    public bool IsStopped => world.Now <= _stoppedUntil + LockWorld.Seconds(0.001);
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -100,7 +100,7 @@ internal sealed class ProcessClock(World world) : TimeProvider
 
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddDays(world.Random.Next(30_000));
 
-    public void Stop(double seconds) => _stoppedUntil = world.Now + World.Seconds(seconds);
+    public void Stop(double seconds) => _stoppedUntil = world.Now + LockWorld.Seconds(seconds);
 
     /// <summary>What falls due while the process is stopped runs afterwards, in any order.</summary>
     public void After(TimeSpan delay, Action step) => world.After(delay, () =>
@@ -112,7 +112,7 @@ internal sealed class ProcessClock(World world) : TimeProvider
     public Task PassAsync(double seconds)
     {
         var passed = new TaskCompletionSource();
-        After(World.Seconds(seconds), passed.SetResult);
+        After(LockWorld.Seconds(seconds), passed.SetResult);
         return passed.Task;
     }
 

@@ -6,7 +6,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Simulation.Mutants;
 
 /// <summary>The sources of the replica and of the simulation, as this assembly was built from it.</summary>
-internal static class Sources
+internal static class EmbeddedSources
 {
     private const string Prefix = "source/";
 
