@@ -10,9 +10,13 @@ using OrleansKv.Redis.Commands;
 namespace OrleansKv.Redis.Tests;
 
 /// <summary>Both doors of a node in a real server, on free ports of the loopback.</summary>
-public sealed record RespNode(WebApplication App, string Address, Uri Http, NodeLog Log, MemoryPeer Peer)
+public sealed record RespNode(ApiServer Server, string Address, NodeLog Log, MemoryPeer Peer)
 {
-    public FixedView View => (FixedView)App.Services.GetRequiredService<IClusterView>();
+    public WebApplication App => Server.App;
+
+    public Uri Http => new($"http://{Server.Address}");
+
+    public FixedView View => (FixedView)Server.View;
 
     public RefusedCommands Refused => App.Services.GetRequiredService<RefusedCommands>();
 
@@ -52,7 +56,7 @@ public abstract class RespTest : IAsyncLifetime
             var free = Enumerable.Range(0, Limits.MaxRequests + 1).Count(_ => node.Admission.TryRequest());
             Assert.Equal(Limits.MaxRequests, free);
             Assert.Empty(node.Log.Errors);
-            await node.App.DisposeAsync();
+            await node.Server.DisposeAsync();
         }
     }
 
@@ -70,15 +74,7 @@ public abstract class RespTest : IAsyncLifetime
         IKeyValueStore? store = null, TimeProvider? time = null, ISystemStore? system = null, IWatchable? watch = null)
     {
         time ??= TimeProvider.System;
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        var (log, listeners) = (new NodeLog(), new List<ListenOptions>());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.ConfigureEndpointDefaults(listeners.Add);
-            kestrel.Listen(IPAddress.Loopback, 0, RespServer.UseRedis);
-            kestrel.Listen(IPAddress.Loopback, 0);
-        });
-        builder.Logging.AddProvider(log);
+        var log = new NodeLog();
         var engine = TestEngine.Over(store ?? new MemoryStore(time), time, Limits, watch ?? Watch, system, log);
         var peer = new MemoryPeer($"{(char)('A' + _nodes.Count)}", _nodes);
         var view = new FixedView();
@@ -90,14 +86,23 @@ public abstract class RespTest : IAsyncLifetime
             OrdersByKey = OrdersByKey,
             RefusesOversize = RefusesOversize,
         };
-        builder.Services.AddEngine(engine)
-            .AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(new ScriptedControl())
-            .AddKeyValueApi()
-            .AddRedis(hosting, peer, refused);
-        var app = builder.Build();
-        app.MapKeyValueApi();
-        await app.StartAsync();
-        _nodes.Add(new(app, $"{listeners[0].IPEndPoint}", new($"http://{listeners[1].IPEndPoint}"), log, peer));
+        ListenOptions redis = null!;
+        var server = new ApiServer(engine)
+        {
+            View = view,
+            Configure = builder =>
+            {
+                builder.Logging.AddProvider(log);
+                builder.Services.AddRedis(hosting, peer, refused);
+                builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, port =>
+                {
+                    redis = port;
+                    port.UseRedis();
+                }));
+            },
+        };
+        await server.StartAsync();
+        _nodes.Add(new(server, $"{redis.IPEndPoint}", log, peer));
         return _nodes[^1];
     }
 

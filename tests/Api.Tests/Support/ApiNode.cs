@@ -1,21 +1,21 @@
 using System.Net;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Api.Tests.Support;
 
-/// <summary>The endpoints in a real server on a free port of the loopback.</summary>
+/// <summary>An <see cref="ApiServer"/>, and a client that checks its answers against OpenAPI.</summary>
 public sealed class ApiNode : IAsyncDisposable
 {
-    private readonly WebApplication _app;
     private readonly HttpClient _client = new();
+    private ApiServer _server = null!;
 
-    private ApiNode(WebApplication app, NodeLog log) => (_app, Log) = (app, log);
+    private ApiNode()
+    {
+    }
 
-    public NodeLog Log { get; }
+    public NodeLog Log { get; } = new();
 
     /// <summary>One for each request that has arrived so far.</summary>
     public SemaphoreSlim Begun { get; } = new(0);
@@ -23,30 +23,31 @@ public sealed class ApiNode : IAsyncDisposable
     /// <summary>Has a place for every request that the node is done with, whatever became of it.</summary>
     public SemaphoreSlim Ended { get; } = new(0);
 
-    public StoreEngine Engine => _app.Services.GetRequiredService<StoreEngine>();
+    public StoreEngine Engine => _server.App.Services.GetRequiredService<StoreEngine>();
 
-    public Uri Address => new(_app.Urls.First());
+    public Uri Address => new($"http://{_server.Address}");
 
     public static async Task<ApiNode> StartAsync(
         IKeyValueStore store, IClusterView view, TimeProvider clock, Action<LimitOptions>? configure = null,
         IWatchable? watches = null, AllowedHosts? hosts = null, IClusterControl? control = null,
         ISystemStore? system = null, IMetricsText? metrics = null, IHistoryStore? histories = null)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        var (limits, log) = (new LimitOptions(), new NodeLog());
+        var node = new ApiNode();
+        var limits = new LimitOptions();
         configure?.Invoke(limits);
-        builder.Services.AddEngine(TestEngine.Over(store, clock, limits, watches, system, log, histories))
-            .AddKeyValueApi(hosts);
-        builder.Services.AddSingleton(view).AddSingleton(control ?? new ScriptedControl());
-        if (metrics is not null) builder.Services.AddSingleton(metrics);
-        builder.Logging.ClearProviders();
-        var app = builder.Build();
-        var node = new ApiNode(app, log);
-        app.Services.GetRequiredService<ILoggerFactory>().AddProvider(node.Log);
-        app.Use(node.CountAsync);
-        app.MapKeyValueApi();
-        await app.StartAsync();
+        node._server = new(TestEngine.Over(store, clock, limits, watches, system, node.Log, histories))
+        {
+            View = view,
+            Control = control ?? new ScriptedControl(),
+            Hosts = hosts,
+            Intercept = node.CountAsync,
+            Configure = builder =>
+            {
+                builder.Logging.AddProvider(node.Log);
+                if (metrics is not null) builder.Services.AddSingleton(metrics);
+            },
+        };
+        await node._server.StartAsync();
         return node;
     }
 
@@ -88,7 +89,7 @@ public sealed class ApiNode : IAsyncDisposable
     }
 
     /// <summary>As after SIGTERM; it completes when every answer has ended.</summary>
-    public Task StopAsync() => _app.StopAsync();
+    public Task StopAsync() => _server.App.StopAsync();
 
     /// <summary>Sends raw bytes on a new connection.</summary>
     public Task<ApiAnswer> RawAsync(string request) =>
@@ -97,15 +98,15 @@ public sealed class ApiNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _client.Dispose();
-        await _app.DisposeAsync();
+        await _server.DisposeAsync();
     }
 
-    private async Task CountAsync(HttpContext context, RequestDelegate next)
+    private async Task CountAsync(HttpContext context, Func<Task> next)
     {
         Begun.Release();
         try
         {
-            await next(context);
+            await next();
         }
         finally
         {

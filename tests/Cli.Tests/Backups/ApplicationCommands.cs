@@ -14,7 +14,7 @@ public class ApplicationCommands
     {
         await using var from = await FilledAsync();
         await from.RunAsync("backup", from.PathOf("backup"));
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         await to.RunAsync("restore", from.PathOf("backup"));
         Assert.Equal(["plain"], await KeysAsync(to));
         Assert.Equal(["a", "b"], await KeysAsync(to, "--application", "shop"));
@@ -98,12 +98,12 @@ public class ApplicationCommands
     [Fact]
     public async Task No_reminder_is_sent_before_all_state_is_restored()
     {
-        await using var from = await StoreCluster.StartAsync();
+        await using var from = await ApiCluster.StartAsync();
         foreach (var key in new[] { "reminders/r", "state/s" })
             await from.RunAsync("set", key, "1", "--application", "shop");
         var file = from.PathOf("backup");
         await from.RunAsync("backup", file);
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         var parts = new ConcurrentQueue<string>();
         to.Fault = async context =>
         {
@@ -113,7 +113,7 @@ public class ApplicationCommands
             context.Request.Body.Position = 0;
             parts.Enqueue(body.Contains("reminders/r", StringComparison.Ordinal) ? "reminder" : "state");
             if (parts.Count > 1) return false;
-            await Retries.Busy(context);
+            await Replies.Busy(context);
             return true;
         };
         await to.RunAsync("restore", file, "--application", "shop");
@@ -128,11 +128,11 @@ public class ApplicationCommands
         for (var i = 0; i < 5; i++) await from.RunAsync("set", "a", "1", "--application", "shop");
         var file = from.PathOf("backup");
         await from.RunAsync("backup", file);
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         to.Fault = async context =>
         {
             if (context.Request.Path != "/_/apps/bank/_/floor") return false;
-            await FakeApi.ProblemAsync(context, 403, "The token is limited.");
+            await Replies.ProblemAsync(context, 403, "The token is limited.");
             return true;
         };
         var said = (await to.RunAsync("restore", file, "--application", "bank")).Error.ToString();
@@ -151,13 +151,13 @@ public class ApplicationCommands
         await using var from = await FilledAsync();
         var file = from.PathOf("backup");
         await from.RunAsync("backup", file);
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         await to.RunAsync("set", "own", "1", "--application", "bank");
         to.Fault = async context =>
         {
             if (context.Request.Path != "/_/restore") return false;
             await Poll.UntilAsync("shop", async () => (await KeysAsync(to, "--application", "shop")).Length == 2);
-            await FakeApi.ProblemAsync(context, 400, "Refused.");
+            await Replies.ProblemAsync(context, 400, "Refused.");
             return true;
         };
         var terminal = to.Terminal();
@@ -190,7 +190,7 @@ public class ApplicationCommands
         cluster.Fault = async context =>
         {
             if (!IsPart(context)) return false;
-            await FakeApi.ProblemAsync(context, 400, "Refused.");
+            await Replies.ProblemAsync(context, 400, "Refused.");
             return true;
         };
         var said = await RestoreAsync(ExitCode.Usage);
@@ -218,7 +218,7 @@ public class ApplicationCommands
         cluster.Fault = async context =>
         {
             if (context.Request.Path != "/_/apps/bank/_/floor") return false;
-            await FakeApi.ProblemAsync(context, 403, "Forbidden.");
+            await Replies.ProblemAsync(context, 403, "Forbidden.");
             return true;
         };
         foreach (var part in new string[][] { ["--key", "c"], [] })
@@ -251,9 +251,9 @@ public class ApplicationCommands
         return terminal.Error.ToString();
     }
 
-    private static async Task<StoreCluster> FilledAsync()
+    private static async Task<ApiCluster> FilledAsync()
     {
-        var cluster = await StoreCluster.StartAsync();
+        var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "plain", "1");
         foreach (var key in new[] { "a", "b", Member })
             await cluster.RunAsync("set", key, "1", "--application", "shop");
@@ -261,7 +261,7 @@ public class ApplicationCommands
         return cluster;
     }
 
-    private static async Task<string[]> KeysAsync(StoreCluster cluster, params string[] options) =>
+    private static async Task<string[]> KeysAsync(ApiCluster cluster, params string[] options) =>
         (await cluster.RunAsync(["keys", .. options])).Out.ToString()
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

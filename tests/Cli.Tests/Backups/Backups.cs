@@ -13,7 +13,7 @@ public class Backups
     [Fact]
     public async Task A_file_that_exists_is_replaced_only_with_force()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
         await File.WriteAllTextAsync(file, "precious");
@@ -29,7 +29,7 @@ public class Backups
     [Fact]
     public async Task Two_backups_do_not_write_the_same_file()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("backup");
         foreach (var command in new[] { "backup", "export" })
         {
@@ -46,7 +46,7 @@ public class Backups
     [Fact]
     public async Task A_file_that_came_while_the_backup_ran_is_not_replaced()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("backup");
         cluster.Fault = async context =>
         {
@@ -61,7 +61,7 @@ public class Backups
     [Fact]
     public async Task A_backup_that_fails_or_is_interrupted_leaves_the_old_file_and_no_part_of_the_new_one()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
@@ -72,7 +72,7 @@ public class Backups
         {
             if (context.Request.Path != "/_/backup") return false;
             if (isInterrupted) terminal.Interrupts.Raise();
-            await FakeApi.ProblemAsync(context, 503, "no majority");
+            await Replies.ProblemAsync(context, 503, "no majority");
             return true;
         };
         Assert.Equal(4, await cluster.Terminal().RetryAsync("backup", file, "--force", "--timeout", "0.2"));
@@ -85,7 +85,7 @@ public class Backups
     [Fact]
     public async Task A_page_that_was_damaged_on_its_way_ends_the_backup()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.Fault = async context =>
         {
             if (context.Request.Path != "/_/backup") return false;
@@ -101,7 +101,7 @@ public class Backups
     [Fact]
     public async Task The_result_and_the_content_are_shown_as_JSON_for_scripts()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         for (var i = 0; i < 3; i++) await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
         var backup = JsonDocument.Parse((await cluster.RunAsync("backup", file, "--json")).Out.ToString()).RootElement;
@@ -122,7 +122,7 @@ public class Backups
     public async Task A_backup_whose_snapshot_is_lost_begins_again_and_in_the_end_reads_key_by_key(
         int losses, bool isSnapshot)
     {
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         for (var i = 0; i < 1001; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
         var written = 0;
         cluster.Fault = async context =>
@@ -145,7 +145,7 @@ public class Backups
     [InlineData(int.MaxValue, "snapshot          no")]
     public async Task A_node_of_an_older_release_ignores_the_request_for_a_snapshot(int oldAnswers, string expected)
     {
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         cluster.Fault = context =>
         {
@@ -161,13 +161,13 @@ public class Backups
     [Fact]
     public async Task A_backup_says_so_if_no_node_gives_the_floor_of_deleted_keys()
     {
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var (oldNodes, isFailing) = (0, false);
         cluster.Fault = async context =>
         {
             if (!context.Request.Query.ContainsKey("floor")) return false;
-            if (isFailing) await FakeApi.ProblemAsync(context, 503, "catching up");
+            if (isFailing) await Replies.ProblemAsync(context, 503, "catching up");
             else if (oldNodes-- > 0) context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/_/backup?limit=1";
             return isFailing;
         };
@@ -189,7 +189,7 @@ public class Backups
     [UnixFact, System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_may_read_a_backup()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("backup", cluster.PathOf("backup"));
         Assert.Equal(
             UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(cluster.PathOf("backup")));
@@ -220,7 +220,7 @@ public class Backups
     [InlineData("fast")]
     public async Task A_rate_that_is_no_rate_is_refused(string rate)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal(1, await cluster.Terminal().RunAsync("backup", cluster.PathOf("backup"), "--rate", rate));
         Assert.False(File.Exists(cluster.PathOf("backup")));
     }

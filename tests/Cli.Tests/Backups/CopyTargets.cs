@@ -10,7 +10,7 @@ public class CopyTargets
     [Fact]
     public async Task A_dash_is_standard_output_and_input_and_the_messages_go_to_standard_error()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var backup = await cluster.RunAsync("backup", "-");
         Assert.Equal("", $"{backup.Out}");
@@ -20,7 +20,7 @@ public class CopyTargets
         Assert.Equal("", $"{json.Out}");
         Assert.Contains("\"keys\":1", $"{json.Error}", StringComparison.Ordinal);
 
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         var restore = to.Terminal();
         restore.RawInput = backup.Bytes;
         Assert.Equal(0, await restore.RunAsync("restore", "-"));
@@ -38,13 +38,13 @@ public class CopyTargets
     [InlineData("get k --raw > f 2>&1")]
     public async Task No_message_enters_the_data(string command)
     {
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var requests = 0;
         cluster.Fault = async context =>
         {
             if (Interlocked.Increment(ref requests) > 1) return false;
-            await FakeApi.ProblemAsync(context, 503, "no majority");
+            await Replies.ProblemAsync(context, 503, "no majority");
             return true;
         };
         var file = cluster.PathOf("f");
@@ -58,8 +58,8 @@ public class CopyTargets
     [UnixFact]
     public async Task A_value_that_a_script_saves_to_standard_output_is_not_followed_by_its_size()
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("k", "1"u8.ToArray(), "text/plain");
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("k", "1"u8.ToArray(), "text/plain");
         using var kv = Pipes.Start(cluster, "echo 'GET k > /dev/stdout' | \"$0\" \"$1\" --server A > f; cat f");
         Assert.Equal("1", await kv.StandardOutput.ReadToEndAsync());
         Assert.Contains("written to /dev/stdout", await kv.StandardError.ReadToEndAsync());
@@ -68,12 +68,12 @@ public class CopyTargets
     [Fact]
     public async Task An_export_that_shares_its_file_with_errors_writes_nothing_but_the_error_if_it_fails()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         for (var i = 0; i <= Limits.PageKeys; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
         var pages = 0;
         cluster.Fault = async context =>
         {
-            if (++pages > 1) await FakeApi.ProblemAsync(context, 403, "The token was revoked.");
+            if (++pages > 1) await Replies.ProblemAsync(context, 403, "The token was revoked.");
             return pages > 1;
         };
         var terminal = cluster.Terminal();
@@ -85,12 +85,12 @@ public class CopyTargets
     [Fact]
     public async Task A_backup_to_standard_output_that_fails_writes_nothing_there()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         cluster.Fault = async context =>
         {
             if (context.Request.Path != "/_/backup") return false;
-            await FakeApi.ProblemAsync(context, 503, "no majority");
+            await Replies.ProblemAsync(context, 503, "no majority");
             return true;
         };
         var terminal = cluster.Terminal();
@@ -101,7 +101,7 @@ public class CopyTargets
     [Fact]
     public async Task What_is_not_text_is_not_written_to_a_terminal_and_not_read_from_one()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.IsTerminal = true;
         Assert.Equal(1, await terminal.RunAsync("backup", "-"));
@@ -114,7 +114,7 @@ public class CopyTargets
     [Fact]
     public async Task A_compressed_backup_is_restored()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var backup = await cluster.RunAsync("backup", "-");
         var file = cluster.PathOf("backup.gz");
@@ -130,7 +130,7 @@ public class CopyTargets
     [InlineData("export")]
     public async Task A_named_pipe_is_written_and_stays(string command)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var (pipe, whole) = (cluster.PathOf("pipe"), new MemoryStream());
         using (var make = Process.Start("mkfifo", pipe)) await make.WaitForExitAsync();
@@ -153,7 +153,7 @@ public class CopyTargets
     [InlineData("export")]
     public async Task A_full_device_is_not_a_success(string command)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var terminal = cluster.Terminal();
         Assert.Equal(6, await terminal.RunAsync(command, "/dev/full"));
@@ -181,7 +181,7 @@ public class CopyTargets
     [InlineData("export", "--json")]
     public async Task A_link_stays_a_link_and_the_file_that_it_names_is_replaced(string command, string option)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var folder = Directory.CreateDirectory(cluster.PathOf("copies")).FullName;
         var (link, second, file) = (cluster.PathOf("latest"), cluster.PathOf("second"), Path.Combine(folder, "monday"));
@@ -204,7 +204,7 @@ public class CopyTargets
         "mount --bind . . && cd \"$PWD\" && mount --bind old old && mount -o remount,bind,ro . && ! touch new")]
     public async Task A_mounted_file_is_overwritten(string command, string mounts)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var old = cluster.PathOf("old");
         await File.WriteAllTextAsync(old, new string('x', 10_000));

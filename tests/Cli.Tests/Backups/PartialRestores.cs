@@ -6,13 +6,13 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>docs/backup.md, Some of the keys.</summary>
 public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
 {
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
     private string File => _cluster.PathOf("backup");
 
     public async Task InitializeAsync()
     {
-        _cluster = await StoreCluster.StartAsync();
+        _cluster = await ApiCluster.StartAsync();
         await ScriptAsync("MSET u/a old u/b old u/c old u/aa old v old\nPUSH Q/ 1\nPUSH Q/ 2");
         await _cluster.RunAsync("backup", File);
         await ScriptAsync("DEL u/a\nDEL u/aa\nDEL v\nMSET u/b new u/d new");
@@ -104,7 +104,7 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task Many_keys_are_written_at_all_servers_and_reported_in_their_order()
     {
-        await using var cluster = await StoreCluster.StartAsync(count: 3);
+        await using var cluster = await ApiCluster.StartAsync(count: 3);
         string[] keys = [.. Enumerable.Range(0, 1500).Select(i => $"m/{i:d4}")];
         foreach (var key in keys) await cluster.SetAsync(key, Value.FromJson(1));
         await cluster.RunAsync("backup", File, "--force");
@@ -138,7 +138,7 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("--margin", "1000", 1000)]
     public async Task In_another_cluster_revisions_and_sequences_continue(string option, string value, int margin)
     {
-        await using var other = await StoreCluster.StartAsync();
+        await using var other = await ApiCluster.StartAsync();
         await other.RunAsync("restore", File, option, value);
         Assert.All(await other.ListAsync(), key => Assert.True(key.Entry.Revision > 2 + margin));
         Assert.Contains(SequenceKeys.KeyAt("Q/", 3 + margin), $"{(await other.RunAsync("push", "Q/", "x")).Out}");
@@ -163,7 +163,7 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("state", false, "refused  state: The backup lacks parts of this grain state: use another backup.\n")]
     public async Task A_large_state_comes_back_whole_in_a_new_generation(string lost, bool isSaved, string printed)
     {
-        using var shop = new HttpKeyValueClient(new() { Nodes = { _cluster.Url }, Application = "shop" });
+        using var shop = new HttpKeyValueClient(new() { Nodes = { _cluster.A.Address }, Application = "shop" });
         var state = new byte[Limits.ValueBytes + 1];
         new Random(1).NextBytes(state);
         var (saved, chunks) = StateHead.Pack(state);

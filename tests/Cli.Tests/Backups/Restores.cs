@@ -30,7 +30,7 @@ public class Restores
     [Fact]
     public async Task A_backup_is_restored_exactly_and_revisions_are_above_those_saved()
     {
-        await using var from = await StoreCluster.StartAsync();
+        await using var from = await ApiCluster.StartAsync();
         var expires = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds();
         foreach (var (i, key) in Keys.Index())
             await from.SetAsync(key, Values[i % Values.Length], i % 3 == 0 ? expires + i : 0);
@@ -38,7 +38,7 @@ public class Restores
         var file = from.PathOf("backup");
         await from.RunAsync("backup", file);
 
-        await using var to = await StoreCluster.StartAsync(2);
+        await using var to = await ApiCluster.StartAsync(2);
         await to.SetAsync("ü", Values[0], expiresAt: 1); // a tombstone that would continue at a low revision
         var run = await to.RunAsync("restore", file);
         var said = run.Error.ToString();
@@ -58,7 +58,7 @@ public class Restores
     public async Task The_revisions_of_a_deleted_key_are_not_issued_again_even_after_a_second_backup(bool isApplication)
     {
         string[] scope = isApplication ? ["--application", "shop"] : [];
-        await using var first = await StoreCluster.StartAsync();
+        await using var first = await ApiCluster.StartAsync();
         await first.RunAsync(["set", "kept", "1", .. scope]);
         for (var i = 0; i < 5; i++) await first.RunAsync(["set", "lock", "1", .. scope]);
         await first.RunAsync(["del", "lock", .. scope]);
@@ -66,10 +66,10 @@ public class Restores
         var saved = await first.RunAsync(["backup", file, "--json", .. scope]);
         Assert.Matches("\"highestRevision\":6,.*\"coversDeleted\":true", $"{saved.Out}");
 
-        await using var second = await StoreCluster.StartAsync();
+        await using var second = await ApiCluster.StartAsync();
         await second.RunAsync(["restore", file, .. scope]);
         await second.RunAsync(["backup", file, "--force", .. scope]);
-        await using var third = await StoreCluster.StartAsync();
+        await using var third = await ApiCluster.StartAsync();
         await third.RunAsync(["restore", file, .. scope]);
         Assert.Equal("created, revision 8\n", $"{(await third.RunAsync(["set", "lock", "1", .. scope])).Out}");
     }
@@ -80,7 +80,7 @@ public class Restores
     [InlineData("\u001b[31mbuilding …\r\n", "{\"file\":\"-\",\"keys\":1}\n", true)]
     public async Task Messages_around_a_backup_are_ignored_and_reported(string before, string after, bool isCompressed)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var noise = new byte[200_000]; // more than one piece of the file
         new Random(1).NextBytes(noise);
         await cluster.SetAsync("k", new(noise, Value.Binary));
@@ -118,7 +118,7 @@ public class Restores
     [Fact]
     public async Task A_file_with_any_byte_changed_missing_or_added_is_refused_before_anything_is_sent()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new("value"u8.ToArray(), Text));
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
@@ -156,7 +156,7 @@ public class Restores
     [Fact]
     public async Task A_cluster_that_has_keys_is_refused_and_not_changed()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", Values[0]);
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
@@ -170,7 +170,7 @@ public class Restores
     [Fact]
     public async Task A_dry_run_needs_no_cluster_and_shows_what_the_file_holds()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var soon = DateTimeOffset.UtcNow.AddMinutes(30);
         await cluster.SetAsync("k", Values[0]);
         await cluster.SetAsync("short", Values[0], soon.ToUnixTimeMilliseconds());
@@ -201,7 +201,7 @@ public class Restores
     {
         // Fifteen requests, six at a time: the last is not sent before nine are answered.
         const int Count = 7500;
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         for (var i = 0; i < Count; i++) await cluster.SetAsync($"k{i:0000}", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file, "--rate", "1000000");
@@ -212,7 +212,7 @@ public class Restores
         {
             var number = IsPart(context) ? Interlocked.Increment(ref parts) : 0;
             if (number == 8) terminal.Interrupts.Raise();
-            if (number > 8) await Retries.Busy(context);
+            if (number > 8) await Replies.Busy(context);
             return number > 8;
         };
         Assert.Equal(130, await terminal.RunAsync("restore", file));
@@ -240,7 +240,7 @@ public class Restores
     [Fact]
     public async Task The_progress_of_another_cluster_or_of_one_that_was_cleared_since_is_not_continued()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", Values[0]);
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
@@ -267,7 +267,7 @@ public class Restores
     public async Task Lost_busy_and_unknown_answers_lose_no_key_and_create_none_twice()
     {
         const int Count = 2000;
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         for (var i = 0; i < Count; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file, "--rate", "1000000");
@@ -278,9 +278,9 @@ public class Restores
             if (!IsPart(context)) return false;
             switch (Interlocked.Increment(ref parts) % 4)
             {
-                case 0: await Retries.Abort(context); return true;
-                case 1: await Retries.Busy(context); return true;
-                case 2: context.Response.OnStarting(() => Retries.Abort(context)); return false; // done, not answered
+                case 0: await Replies.Abort(context); return true;
+                case 1: await Replies.Busy(context); return true;
+                case 2: context.Response.OnStarting(() => Replies.Abort(context)); return false; // done, not answered
                 default: return false;
             }
         };
@@ -292,7 +292,7 @@ public class Restores
     [Fact]
     public async Task An_empty_backup_is_restored_without_a_change()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("restore", file);

@@ -6,14 +6,14 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>A restore or an import loses nothing that clients write, and moves no sequence backward.</summary>
 public sealed class RestoresBesideClients : IAsyncLifetime
 {
-    private StoreCluster _from = null!, _to = null!;
+    private ApiCluster _from = null!, _to = null!;
 
     public static TheoryData<string[]> Scopes => new([], ["--application", "shop"]);
 
     private string File => _from.PathOf("backup");
 
     public async Task InitializeAsync() =>
-        (_from, _to) = (await StoreCluster.StartAsync(), await StoreCluster.StartAsync());
+        (_from, _to) = (await ApiCluster.StartAsync(), await ApiCluster.StartAsync());
 
     public async Task DisposeAsync()
     {
@@ -86,7 +86,7 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         _from.Fault = _to.Fault = async context =>
         {
             if (context.Request.Path != "/_/floor") return false;
-            await FakeApi.ProblemAsync(context, 404, "There is no such endpoint.");
+            await Replies.ProblemAsync(context, 404, "There is no such endpoint.");
             return true;
         };
         var terminal = _to.Terminal();
@@ -208,7 +208,7 @@ public sealed class RestoresBesideClients : IAsyncLifetime
                 context.Response.OnStarting(() =>
                 {
                     terminal.Interrupts.Raise();
-                    return Retries.Abort(context);
+                    return Replies.Abort(context);
                 });
             return Task.FromResult(false);
         };

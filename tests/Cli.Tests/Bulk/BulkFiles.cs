@@ -29,7 +29,7 @@ public class BulkFiles
     [InlineData("[" + Pretty + "," + Pretty + "]", 2)]
     public async Task Entries_may_be_in_an_array_and_have_line_breaks(string text, int entries)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(text);
         Assert.Equal(0, await terminal.RunAsync("import", "-", "--json"));
         Assert.Equal(
@@ -52,12 +52,12 @@ public class BulkFiles
     [InlineData("{\"key\":\"a\",\"value\":1}\n[[1]]\n{\"key\":\"b\",\"value\":1}\n", 2, 2)]
     public async Task What_is_damaged_affects_no_other_entry_and_is_never_a_success(string text, int good, int line)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllTextAsync(file, text);
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync("import", file));
-        Assert.Equal(["a", "b"], cluster.Store.Entries.Keys.Order().Concat(good == 1 ? ["b"] : []));
+        Assert.Equal(["a", "b"], cluster.Entries.Keys.Order().Concat(good == 1 ? ["b"] : []));
         var failed = JsonDocument.Parse(Assert.Single(File.ReadAllLines(file + ".kv-failed"))).RootElement;
         Assert.Equal(line, failed.GetProperty("line").GetInt32());
     }
@@ -77,7 +77,7 @@ public class BulkFiles
     [Fact]
     public async Task An_import_whose_rejected_lines_cannot_be_saved_shows_them_and_continues()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllLinesAsync(
             file, ["bad", "worse", .. Enumerable.Range(0, 1_000).Select(i => $"{{\"key\":\"k{i}\",\"value\":{i}}}")]);
@@ -85,7 +85,7 @@ public class BulkFiles
         Directory.CreateDirectory(file + ".kv-progress");
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync("import", file));
-        Assert.Equal(1_000, cluster.Store.Entries.Count);
+        Assert.Equal(1_000, cluster.Entries.Count);
         var said = $"{terminal.Error}".Split('\n');
         Assert.Single(said, line => line.Contains("rejected lines are shown here", StringComparison.Ordinal));
         Assert.Contains(said, line => line.StartsWith("{\"line\":2,", StringComparison.Ordinal));
@@ -96,14 +96,14 @@ public class BulkFiles
     public async Task An_interrupted_import_of_an_array_continues_after_its_last_entry()
     {
         const int Count = 3_000;
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         var entries = Enumerable.Range(0, Count).Select(i => $"{{\"key\":\"k{i}\",\"value\":{i}}}");
         await File.WriteAllTextAsync(file, $"[{string.Join(',', entries)}]");
         await cluster.InterruptImportAsync(file, $"k{Count - 1}");
         var again = await cluster.RunAsync("import", file);
         Assert.Matches("Continuing after entry [0-9,]+\\.", $"{again.Error}");
-        Assert.Equal(Count, cluster.Store.Entries.Count);
+        Assert.Equal(Count, cluster.Entries.Count);
     }
 
     [Theory]
@@ -113,11 +113,11 @@ public class BulkFiles
     public async Task A_file_in_another_Unicode_encoding_is_recognized(string name)
     {
         const string text = "{\"key\":\"grüße\",\"value\":\"😀\"}\r\n";
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var (file, encoding) = (cluster.PathOf("in"), Encoding.GetEncoding(name));
         await File.WriteAllTextAsync(file, text, encoding);
         await cluster.RunAsync("import", file);
-        Assert.Equal("\"😀\""u8.ToArray(), cluster.Store.Entries["grüße"].Bytes);
+        Assert.Equal("\"😀\""u8.ToArray(), cluster.Entries["grüße"].Bytes);
         if (name == "utf-32") return;
         var unmarked = cluster.Terminal();
         unmarked.RawInput = encoding.GetBytes(text);
@@ -127,7 +127,7 @@ public class BulkFiles
     [Fact]
     public async Task A_compressed_file_is_read_and_one_that_was_cut_off_is_not_a_success()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var random = new Random(1);
         var lines = string.Concat(Enumerable.Range(0, 2_000)
             .Select(i => $"{{\"key\":\"k{i}\",\"value\":{random.NextInt64()}}}\n"));
@@ -137,7 +137,7 @@ public class BulkFiles
         var file = cluster.PathOf("in.gz");
         await File.WriteAllBytesAsync(file, whole.ToArray());
         await cluster.RunAsync("import", file);
-        Assert.Equal(2_000, cluster.Store.Entries.Count);
+        Assert.Equal(2_000, cluster.Entries.Count);
         foreach (var length in new[] { whole.Length - 12, whole.Length / 2 })
         {
             await File.WriteAllBytesAsync(file, whole.ToArray()[..(int)length]);
@@ -151,7 +151,7 @@ public class BulkFiles
     [InlineData(new byte[] { 0x4F, 0x4B, 0x56, 0x42, 0x41, 0x4B }, "'kv restore' reads it")]
     public async Task What_must_be_converted_is_refused_once_with_the_command(byte[] head, string advice)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllBytesAsync(file, head);
         var terminal = cluster.Terminal();

@@ -79,10 +79,10 @@ public class BulkFormats
     [Fact]
     public async Task A_rejected_line_is_reported_with_its_number_and_the_exit_code_is_1()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal("{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":1,\"ttl\":5}\n");
         Assert.Equal(1, await terminal.RunAsync("import", "-"));
-        Assert.Equal(["a"], cluster.Store.Entries.Keys);
+        Assert.Equal(["a"], cluster.Entries.Keys);
         var said = terminal.Error.ToString().Split('\n');
         Assert.Contains("unknown member \\\"ttl\\\": give", said[0], StringComparison.Ordinal);
         var refused = JsonDocument.Parse(said[0]).RootElement;
@@ -94,39 +94,39 @@ public class BulkFormats
     [Fact]
     public async Task The_objects_of_a_listing_and_of_mget_are_imported_as_they_were_stored()
     {
-        await using var from = await FakeCluster.StartAsync();
-        from.Store.Put("json", "{\"x\": 1.0}"u8.ToArray(), Value.Json);
-        from.Store.Put("string", "\"text\""u8.ToArray(), Value.Json);
-        from.Store.Put("text", "text"u8.ToArray(), "text/plain");
-        from.Store.Put("bytes", [0, 255], "image/png");
+        await using var from = await ApiCluster.StartAsync();
+        from.Put("json", "{\"x\": 1.0}"u8.ToArray(), Value.Json);
+        from.Put("string", "\"text\""u8.ToArray(), Value.Json);
+        from.Put("text", "text"u8.ToArray(), "text/plain");
+        from.Put("bytes", [0, 255], "image/png");
         var mget = await from.RunAsync("mget", "json", "string", "text", "bytes", "--json");
         using var http = new HttpClient();
         var page = await http.GetStringAsync($"{from.A.Address}/_/keys?values=true");
         var keys = JsonDocument.Parse(page).RootElement.GetProperty("keys").EnumerateArray();
         var listed = string.Concat(keys.Select(k => k.GetRawText() + "\n"));
 
-        await using var to = await FakeCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         Assert.Equal(0, await to.Terminal(mget.Out.ToString()).RunAsync("import", "-"));
         AssertSame(from, to, 4);
-        await using var other = await FakeCluster.StartAsync();
+        await using var other = await ApiCluster.StartAsync();
         Assert.Equal(0, await other.Terminal(listed).RunAsync("import", "-"));
-        AssertSame(from, other, 3);
+        AssertSame(from, other, 4);
     }
 
     [Fact]
     public async Task Blank_lines_are_not_counted()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal("\n{\"key\":\"a\",\"value\":1}\r\n  \t\n\r\n{\"key\":\"b\",\"value\":2}");
         Assert.Equal(0, await terminal.RunAsync("import", "-", "--json"));
         Assert.Equal("{\"lines\":2,\"imported\":2,\"expired\":0,\"refused\":0}\n", terminal.Out.ToString());
-        Assert.Equal(["a", "b"], cluster.Store.Entries.Keys.Order());
+        Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
     }
 
     [Fact]
     public async Task Bytes_that_are_not_UTF8_affect_only_their_own_line_and_the_line_is_named()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllBytesAsync(file,
         [
@@ -134,7 +134,7 @@ public class BulkFormats
             .. "{\"key\":\"b\",\"value\":1}\n"u8,
         ]);
         Assert.Equal(1, await cluster.Terminal().RunAsync("import", file));
-        Assert.Equal(["a", "b"], cluster.Store.Entries.Keys.Order());
+        Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
         var failed = JsonDocument.Parse(File.ReadAllText(file + ".kv-failed")).RootElement;
         Assert.Equal(2, failed.GetProperty("line").GetInt32());
         Assert.Equal(
@@ -162,23 +162,23 @@ public class BulkFormats
     public async Task Export_keeps_when_a_key_expires_and_import_restores_it()
     {
         var at = new DateTimeOffset(2100, 1, 31, 12, 0, 0, 500, TimeSpan.Zero);
-        await using var from = await FakeCluster.StartAsync();
-        from.Store.Put("k", "v"u8.ToArray(), "text/plain", at);
+        await using var from = await ApiCluster.StartAsync();
+        from.Put("k", "v"u8.ToArray(), "text/plain", at);
         var exported = Encoding.UTF8.GetString((await from.RunAsync("export")).Bytes);
         Assert.Equal(
             "{\"key\":\"k\",\"value\":\"v\",\"contentType\":\"text/plain\","
             + "\"expiresAt\":\"2100-01-31T12:00:00.5Z\"}\n",
             exported);
 
-        await using var to = await FakeCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         Assert.Equal(0, await to.Terminal(exported).RunAsync("import", "-"));
-        Assert.InRange(to.Store.Entries["k"].ExpiresAt!.Value, at.AddSeconds(-1), at.AddMinutes(1));
+        Assert.InRange(to.Entries["k"].ExpiresAt!.Value, at.AddSeconds(-1), at.AddMinutes(1));
     }
 
     [Fact]
     public async Task A_line_that_has_expired_is_skipped_and_counted()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string lines =
             """
             {"key":"old","value":1,"expiresAt":"2001-01-31T12:00:00+01:00"}
@@ -186,7 +186,7 @@ public class BulkFormats
             """;
         var terminal = cluster.Terminal(lines);
         Assert.Equal(0, await terminal.RunAsync("import", "-"));
-        Assert.Equal(["new"], cluster.Store.Entries.Keys);
+        Assert.Equal(["new"], cluster.Entries.Keys);
         Assert.Equal(
             "Imported 1 of 2 lines.\n1 line had expired and was skipped.\n", terminal.Error.ToString());
         var json = cluster.Terminal(lines);
@@ -198,23 +198,23 @@ public class BulkFormats
     public async Task JSON_with_line_breaks_survives_export_and_import_byte_for_byte()
     {
         const string stored = "{\n  \"x\": 1.0,\r\n  \"y\": \"\\ud83d\"\n}";
-        await using var from = await FakeCluster.StartAsync();
-        from.Store.Put("k", Encoding.UTF8.GetBytes(stored), Value.Json);
-        from.Store.Put("l", "{\"a\":1}"u8.ToArray(), "application/json;charset=utf-8");
+        await using var from = await ApiCluster.StartAsync();
+        from.Put("k", Encoding.UTF8.GetBytes(stored), Value.Json);
+        from.Put("l", "{\"a\":1}"u8.ToArray(), "application/json;charset=utf-8");
         var exported = Encoding.UTF8.GetString((await from.RunAsync("export")).Bytes);
         Assert.Equal(2, exported.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
-        await using var to = await FakeCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         Assert.Equal(0, await to.Terminal(exported).RunAsync("import", "-"));
-        Assert.Equal(stored, Encoding.UTF8.GetString(to.Store.Entries["k"].Bytes));
+        Assert.Equal(stored, Encoding.UTF8.GetString(to.Entries["k"].Bytes));
     }
 
-    private static void AssertSame(FakeCluster from, FakeCluster to, int count)
+    private static void AssertSame(ApiCluster from, ApiCluster to, int count)
     {
-        Assert.Equal(count, to.Store.Entries.Count);
-        foreach (var (key, entry) in to.Store.Entries)
+        Assert.Equal(count, to.Entries.Count);
+        foreach (var (key, entry) in to.Entries)
         {
-            Assert.Equal(from.Store.Entries[key].Bytes, entry.Bytes);
-            Assert.Equal(from.Store.Entries[key].Type, entry.Type);
+            Assert.Equal(from.Entries[key].Bytes, entry.Bytes);
+            Assert.Equal(from.Entries[key].Type, entry.Type);
         }
     }
 }

@@ -7,11 +7,11 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>An import into a store that is in use: docs/cli.md, Import and export.</summary>
 public sealed class CarefulImports : IAsyncLifetime
 {
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
     public async Task InitializeAsync()
     {
-        _cluster = await StoreCluster.StartAsync();
+        _cluster = await ApiCluster.StartAsync();
         await _cluster.RunAsync("set", "a", "old");
     }
 
@@ -33,7 +33,7 @@ public sealed class CarefulImports : IAsyncLifetime
     [Fact]
     public async Task A_line_that_is_sent_alone_keeps_its_time_of_expiry()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.Fault = context =>
         {
             if (context.Request.Path != "/_/batch") return Task.FromResult(false);

@@ -22,7 +22,7 @@ public class Exports
     [InlineData("text/plain", " 1\n\u001f😀", "\"value\":\" 1\\n\\u001f😀\",\"contentType\":\"text/plain\"")]
     public async Task A_value_has_the_same_form_with_any_key_and_expiry(string type, string stored, string members)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var value = new Value(Encoding.UTF8.GetBytes(stored), type);
         await cluster.SetAsync("a😀", value);
         await cluster.SetAsync("b\"", value);
@@ -44,7 +44,7 @@ public class Exports
     [Fact]
     public async Task JSON_that_is_not_valid_Unicode_is_written_as_base64()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("k", new(new byte[] { 0x22, 0xff, 0x22 }, Value.Json));
         Assert.Equal(
             "{\"key\":\"k\",\"base64\":\"Iv8i\",\"contentType\":\"application/json\"}\n", await ExportAsync(cluster));
@@ -53,7 +53,7 @@ public class Exports
     [Fact]
     public async Task Expired_keys_and_those_of_other_applications_are_left_out()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("plain", One);
         await cluster.SetAsync("expired", One, cluster.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds());
         await cluster.RunAsync("set", "own", "1", "--type", Value.Json, "--application", "shop");
@@ -66,7 +66,7 @@ public class Exports
     [Fact]
     public async Task Every_page_is_requested_with_the_prefix_and_without_a_snapshot_or_histories()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var lines = await FillTwoPagesAsync(cluster, "a&b+/");
         await cluster.SetAsync("a", One);
         await cluster.SetAsync("z", One);
@@ -84,14 +84,14 @@ public class Exports
     [Fact]
     public async Task An_export_continues_at_another_node_when_its_node_fails()
     {
-        await using var cluster = await StoreCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var lines = await FillTwoPagesAsync(cluster, "k");
         int? failedPort = null;
         cluster.Fault = async context =>
         {
             if (context.Request.Query.ContainsKey("cursor")) failedPort ??= context.Connection.LocalPort;
             if (context.Connection.LocalPort != failedPort) return false;
-            await Retries.Busy(context);
+            await Replies.Busy(context);
             return true;
         };
         Assert.Equal(string.Concat(lines), await ExportAsync(cluster));
@@ -101,7 +101,7 @@ public class Exports
     [Fact]
     public async Task A_page_that_is_read_after_a_clear_has_no_cleared_keys()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var lines = await FillTwoPagesAsync(cluster, "k");
         cluster.Fault = async context =>
         {
@@ -114,7 +114,7 @@ public class Exports
     [Fact]
     public async Task A_damaged_record_fails_the_export()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var records = new ArrayBufferWriter<byte>();
         BackupCodec.Write(records, new BackupItem.Entry(Key.From("k"), One, 1, 0));
         var valueAt = records.WrittenCount - 1;
@@ -124,7 +124,7 @@ public class Exports
         cluster.Fault = async context =>
         {
             if (context.Request.Path != "/_/backup") return false;
-            await FakeApi.SendRecordsAsync(context, page);
+            await Replies.SendRecordsAsync(context, page);
             return true;
         };
         var terminal = cluster.Terminal();
@@ -134,7 +134,7 @@ public class Exports
     }
 
     /// <returns>The lines that an export has for the new keys.</returns>
-    private static async Task<string[]> FillTwoPagesAsync(StoreCluster cluster, string prefix)
+    private static async Task<string[]> FillTwoPagesAsync(ApiCluster cluster, string prefix)
     {
         var keys = Enumerable.Range(0, Limits.PageKeys + 1).Select(i => $"{prefix}{i:d40}").ToArray();
         foreach (var key in keys) await cluster.SetAsync(key, One);
@@ -143,6 +143,6 @@ public class Exports
 
     private static string LineOf(string key) => $"{{\"key\":\"{key}\",\"value\":1}}\n";
 
-    private static async Task<string> ExportAsync(StoreCluster cluster, params string[] options) =>
+    private static async Task<string> ExportAsync(ApiCluster cluster, params string[] options) =>
         Encoding.UTF8.GetString((await cluster.RunAsync(["export", .. options])).Bytes);
 }

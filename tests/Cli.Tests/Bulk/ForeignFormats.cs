@@ -24,10 +24,10 @@ public class ForeignFormats
     [Fact]
     public async Task A_dump_of_etcd_is_decoded_and_what_it_loses_is_reported()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(Etcd);
         Assert.Equal(1, await terminal.RunAsync("import", "-"));
-        var stored = cluster.Store.Entries;
+        var stored = cluster.Entries;
         Assert.Equal(["app/bin", "app/empty", "app/leased", "app/name"], stored.Keys.Order());
         Assert.Equal([0, 255, 1], stored["app/bin"].Bytes);
         Assert.Equal("Grüße"u8.ToArray(), stored["app/name"].Bytes);
@@ -142,11 +142,11 @@ public class ForeignFormats
     [InlineData("a=jdbc\\:pg\\://h/db", "*.properties: 'a'.")]
     public async Task What_is_left_out_or_assumed_is_reported(string text, string warning)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(text);
         Assert.Equal(0, await terminal.RunAsync("import", "-"));
         Assert.Contains(warning, $"{terminal.Error}");
-        Assert.Equal(Value.PlainText, cluster.Store.Entries["a"].Type);
+        Assert.Equal(Value.PlainText, cluster.Entries["a"].Type);
     }
 
     [Theory]
@@ -160,7 +160,7 @@ public class ForeignFormats
     public async Task An_interrupted_import_of_a_table_resumes_and_keeps_its_rejected_rows()
     {
         const int Count = 3_000;
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");
         await File.WriteAllLinesAsync(
             file, ["key,value", "a,\"1\n2\"", "bad", .. Enumerable.Range(1, Count - 1).Select(i => $"k{i},\"{i}\n\"")]);
@@ -168,7 +168,7 @@ public class ForeignFormats
         var again = cluster.Terminal();
         Assert.Equal(1, await again.RunAsync("import", file));
         Assert.Matches("Continuing after entry [0-9,]+\\.(.*\n)*Imported 3,000 of 3,001", $"{again.Error}");
-        Assert.Equal(Count, cluster.Store.Entries.Count);
+        Assert.Equal(Count, cluster.Entries.Count);
         Assert.StartsWith("{\"line\":4,\"key\":\"bad\"", Assert.Single(File.ReadAllLines(file + ".kv-failed")));
     }
 

@@ -77,7 +77,7 @@ public class LongEntryTests
     [InlineData("b=2\na=", "\n", "b = 2")]
     public async Task An_import_names_the_line_and_the_limit(string before, string after, string said)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawInput = Encoding.UTF8.GetBytes(before + new string('é', 9 << 20) + after);
         Assert.Equal(1, await terminal.RunAsync("import", "-", "--dry-run"));
@@ -88,7 +88,7 @@ public class LongEntryTests
     [Fact, Tier(2)]
     public async Task A_script_continues_after_JSON_that_is_too_long()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var lines = Enumerable.Repeat($"\"{new string('x', 1 << 20)}\",\n", 18);
         var terminal = cluster.Terminal($"SET a [\n{string.Concat(lines)}1]\nSET b 2\n");
         Assert.Equal(1, await terminal.RunAsync());

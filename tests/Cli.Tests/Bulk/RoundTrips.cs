@@ -19,7 +19,7 @@ public class RoundTrips
     public async Task Random_entries_survive_export_and_import_in_each_layout(int seed)
     {
         var random = new Random(seed);
-        await using var from = await StoreCluster.StartAsync();
+        await using var from = await ApiCluster.StartAsync();
         for (var i = 0; i < 150; i++)
         {
             var type = Types[random.Next(Types.Length)];
@@ -40,7 +40,7 @@ public class RoundTrips
             compressed.ToArray(),
         })
         {
-            await using var to = await StoreCluster.StartAsync();
+            await using var to = await ApiCluster.StartAsync();
             var terminal = to.Terminal();
             terminal.RawInput = input;
             Assert.True(await terminal.RunAsync("import", "-") == 0, $"{terminal.Error}");
@@ -55,11 +55,11 @@ public class RoundTrips
     [InlineData(1000)]
     public async Task Deeply_nested_JSON_survives_export_and_import(int depth)
     {
-        await using var from = await StoreCluster.StartAsync();
+        await using var from = await ApiCluster.StartAsync();
         var value = new string('[', depth) + new string(']', depth);
         await from.RunAsync("set", "alone", value, "--type", Value.Json);
         await from.RunAsync("set", "other", value, "--type", Value.Json);
-        await using var to = await StoreCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         var terminal = to.Terminal();
         terminal.RawInput = (await from.RunAsync("export")).Bytes;
         Assert.True(await terminal.RunAsync("import", "-") == 0, $"{terminal.Error}");

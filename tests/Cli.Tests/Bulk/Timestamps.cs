@@ -63,7 +63,7 @@ public class Timestamps
     [InlineData("9999-12-31")]
     public async Task The_year_9999_is_never(string text)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawInput = LineWith(text);
         Assert.True(await terminal.RunAsync("import", "-") == 0, $"{terminal.Error}");
@@ -75,7 +75,7 @@ public class Timestamps
     public async Task An_imported_expiry_is_that_of_the_file()
     {
         var at = DateTimeOffset.FromUnixTimeMilliseconds(DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds());
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawInput = LineWith($"{at:O}");
         Assert.Equal(0, await terminal.RunAsync("import", "-"));

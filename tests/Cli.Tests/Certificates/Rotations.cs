@@ -1,11 +1,6 @@
-using System.Net;
 using System.Net.Security;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using OrleansKv.Api;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Engine;
 using OrleansKv.TestKit.Memory;
@@ -19,8 +14,7 @@ public sealed class Rotations : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
     private readonly NotedLog _log = new();
-    private readonly string _address = FreePorts.NextAddress();
-    private WebApplication _server = null!;
+    private ApiServer _server = null!;
     private SslStreamCertificateContext _presented = null!;
 
     public async Task InitializeAsync()
@@ -30,24 +24,20 @@ public sealed class Rotations : IAsyncLifetime
         await File.WriteAllTextAsync(_folder["web"], "old\r\n");
         var tokens = new MemorySystem();
         tokens.Add(("admin", Role.Admin, []), ("old", Role.Write, []), ("starred", Role.Write, ["app/*"]));
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
         var tls = new TlsHandshakeCallbackOptions
         {
             OnConnection = _ => new(new SslServerAuthenticationOptions { ServerCertificateContext = _presented }),
         };
-        builder.WebHost.ConfigureKestrel(
-            server => server.Listen(IPEndPoint.Parse(_address), port => port.UseHttps(tls)));
         var engine = TestEngine.Over(new MemoryStore(TimeProvider.System), TimeProvider.System, system: tokens);
-        builder.Services.AddEngine(engine).AddKeyValueApi()
-            .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl());
-        _server = builder.Build();
-        _server.Use((context, next) =>
+        _server = new(engine)
         {
-            context.Response.Headers.Connection = "close";
-            return next(context);
-        });
-        _server.MapKeyValueApi();
+            Listen = port => port.UseHttps(tls),
+            Intercept = (context, next) =>
+            {
+                context.Response.Headers.Connection = "close";
+                return next();
+            },
+        };
         await _server.StartAsync();
     }
 
@@ -80,7 +70,7 @@ public sealed class Rotations : IAsyncLifetime
         var terminal = new FakeTerminal();
         await Poll.UntilAsync("kv says why", async () =>
         {
-            var server = "https://" + _address.Replace("127.0.0.1", "localhost");
+            var server = "https://" + _server.Address.Replace("127.0.0.1", "localhost");
             var code = await terminal.RunAsync("get", "k", "--server", server, "--ca", _folder["ca.crt"]);
             Assert.Equal(ExitCode.Unavailable, code);
             return $"{terminal.Error}".Contains("its certificate is not for 'localhost'");
@@ -153,7 +143,7 @@ public sealed class Rotations : IAsyncLifetime
     {
         var options = new OrleansKvHttpOptions
         {
-            Nodes = { $"https://{_address}" },
+            Nodes = { $"https://{_server.Address}" },
             CaFile = _folder["ca.crt"],
             TokenFile = _folder["web"],
             LearnNodes = false,
@@ -172,7 +162,7 @@ public sealed class Rotations : IAsyncLifetime
 
     private Task<int> RunAsync(FakeTerminal terminal, string token, string words) => terminal.RunAsync(
     [
-        .. words.Split(' '), "--server", $"https://{_address}", "--ca", _folder["ca.crt"],
+        .. words.Split(' '), "--server", $"https://{_server.Address}", "--ca", _folder["ca.crt"],
         "--token-file", _folder[token], "--timeout", "60",
     ]);
 }

@@ -8,16 +8,16 @@ namespace OrleansKv.Cli.Tests;
 public sealed class NamedClusters : IAsyncLifetime
 {
     private readonly TempFolder _user = new();
-    private FakeCluster _here = null!;
-    private FakeServer _prod = null!;
-    private FakeServer _test = null!;
+    private ApiCluster _here = null!;
+    private ApiCluster _prod = null!;
+    private ApiCluster _test = null!;
 
     public async Task InitializeAsync()
     {
-        _here = await FakeCluster.StartAsync(2);
-        (_prod, _test) = (await FakeServer.StartAsync(), await FakeServer.StartAsync());
-        await OkAsync("context", "add", "prod", _prod.Address);
-        await OkAsync("context", "add", "test", _test.Address);
+        _here = await ApiCluster.StartAsync(2);
+        (_prod, _test) = (await ApiCluster.StartAsync(), await ApiCluster.StartAsync());
+        await OkAsync("context", "add", "prod", _prod.A.Address);
+        await OkAsync("context", "add", "test", _test.A.Address);
         await OkAsync("set", "who", "here");
         await OkAsync("set", "who", "prod", "--context", "prod");
         await OkAsync("--context", "test", "set", "who", "test");
@@ -34,7 +34,7 @@ public sealed class NamedClusters : IAsyncLifetime
     [Fact]
     public async Task A_context_with_one_server_finds_the_others_when_that_is_down_unless_it_is_fixed()
     {
-        _here.Store.Listed = [.. _here.Servers.Select(server =>
+        _here.Listed = [.. _here.Servers.Select(server =>
             new NodeStatus(server.Name, "up", true, new Uri(server.Address).Authority, 0, true, 0, 0, 0))];
         await OkAsync("context", "add", "one", _here.A.Address);
         await OkAsync("context", "add", "only", _here.A.Address, "--fixed");
@@ -60,7 +60,7 @@ public sealed class NamedClusters : IAsyncLifetime
         Assert.Equal("prod", await OkAsync("get", "who"));
         var variables = new Dictionary<string, string?> { ["KV_CONTEXT"] = "test" };
         Assert.Equal("test", await OkAsync(variables, "get", "who"));
-        variables["KV_SERVERS"] = $"{_prod.Address}, {_prod.Address}";
+        variables["KV_SERVERS"] = $"{_prod.A.Address}, {_prod.A.Address}";
         Assert.Equal("prod", await OkAsync(variables, "get", "who"));
         Assert.Equal("test", await OkAsync(variables, "get", "who", "--context", "test"));
         Assert.Equal("here", await OkAsync(variables, "get", "who", "--context", "local"));
@@ -74,7 +74,7 @@ public sealed class NamedClusters : IAsyncLifetime
     {
         await OkAsync("context", "use", "prod");
         var status = JsonDocument.Parse(await OkAsync("status", "--json")).RootElement;
-        Assert.Equal(_prod.Address, status.EnumerateArray().Single().GetProperty("url").GetString());
+        Assert.Equal(_prod.A.Address, status.EnumerateArray().Single().GetProperty("url").GetString());
         Assert.Equal("prod", await OkAsync([], [], "GET who\n"));
         var local = JsonDocument.Parse(await OkAsync("server", "status", "--json")).RootElement;
         Assert.Equal(2, local.GetArrayLength());
@@ -96,10 +96,10 @@ public sealed class NamedClusters : IAsyncLifetime
     [Fact]
     public async Task Options_may_come_before_the_command()
     {
-        Assert.Equal("prod", await OkAsync("--server", _prod.Address, "get", "who"));
-        Assert.Equal("prod", await OkAsync("-s", _prod.Address, "--timeout", "20", "get", "who"));
+        Assert.Equal("prod", await OkAsync("--server", _prod.A.Address, "get", "who"));
+        Assert.Equal("prod", await OkAsync("-s", _prod.A.Address, "--timeout", "20", "get", "who"));
         Assert.StartsWith("{", await OkAsync("--json", "get", "who"), StringComparison.Ordinal);
-        await OkAsync("--server", _test.Address, "clear", "--yes");
+        await OkAsync("--server", _test.A.Address, "clear", "--yes");
         Assert.Equal("here", await OkAsync("get", "who"));
         await RefusedAsync("token file cannot be read", "--token-file", _user["absent"], "get", "who");
         await RefusedAsync("'list' has no option --timeout", "--timeout", "3", "context", "list");
@@ -158,7 +158,7 @@ public sealed class NamedClusters : IAsyncLifetime
         await RefusedAsync("only over TLS", "context", "add", "x", "http://a:1", "--token-file", _user["absent"]);
         await RefusedAsync("There is no context 'x': use local, prod, test", "get", "who", "--context", "x");
         await RefusedAsync(
-            $"has no server 'B': use {_prod.Server.Address[7..]}", "get", "who", "--context", "prod", "--server", "B");
+            $"has no server 'B': use {_prod.A.Address[7..]}", "get", "who", "--context", "prod", "--server", "B");
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public sealed class NamedClusters : IAsyncLifetime
     {
         await OkAsync("context", "use", "test");
         Assert.Equal(
-            $"  local  the nodes on this machine\n  prod   {_prod.Address}\n* test   {_test.Address}",
+            $"  local  the nodes on this machine\n  prod   {_prod.A.Address}\n* test   {_test.A.Address}",
             await OkAsync("context", "list"));
         await OkAsync("context", "remove", "test");
         Assert.StartsWith("* local", await OkAsync("context"), StringComparison.Ordinal);

@@ -35,7 +35,7 @@ public class NodeNames
     [Fact]
     public async Task Commands_take_the_host_of_a_node()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var file = cluster.PathOf("cluster.json");
         var port = new Uri(cluster.B.Address).Port;
         var text = (await File.ReadAllTextAsync(file)).Replace($"127.0.0.1:{port}", $"localhost:{port}");

@@ -68,7 +68,7 @@ public sealed class RemoteNodes : IDisposable
     [Fact]
     public async Task Status_shows_the_nodes_when_it_has_waited()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var shown = (await cluster.RunAsync("status", "--wait", "--json")).Out.ToString();
         Assert.Equal(2, JsonDocument.Parse(shown).RootElement.GetArrayLength());
     }

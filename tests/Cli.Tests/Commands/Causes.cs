@@ -5,9 +5,9 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>When a command does not do what its user expects, the answer names the cause.</summary>
 public sealed class Causes : IAsyncLifetime
 {
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await StoreCluster.StartAsync();
+    public async Task InitializeAsync() => _cluster = await ApiCluster.StartAsync();
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

@@ -28,7 +28,7 @@ public partial class Documentation
     [TmuxFact]
     public async Task The_prompt_shows_what_the_page_shows()
     {
-        await using var cluster = await FakeCluster.StartAsync(3);
+        await using var cluster = await ApiCluster.StartAsync(3);
         using var pane = Pane.Start(cluster, "");
         await pane.ShowsAsync("[A]:");
         pane.Press("Enter");

@@ -5,9 +5,9 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>docs/cli.md, Keys and values: an option is never taken for a key, a prefix or a file.</summary>
 public sealed class OptionsAsData : IAsyncLifetime
 {
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await StoreCluster.StartAsync();
+    public async Task InitializeAsync() => _cluster = await ApiCluster.StartAsync();
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

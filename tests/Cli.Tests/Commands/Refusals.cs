@@ -33,7 +33,7 @@ public class Refusals
     [InlineData("'server run' runs one node: name one of A, B.", "server", "run", "all")]
     public async Task A_command_says_what_to_do_and_sends_nothing(string said, params string[] command)
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync(command));
         Assert.Equal(said + "\n", terminal.Error.ToString());
@@ -56,8 +56,8 @@ public class Refusals
     [InlineData("SET k [\"a\" \"b\"]", NoJson)]
     public async Task The_prompt_says_what_to_do_and_continues(string line, string said)
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("k", "v"u8.ToArray(), "text/plain");
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("k", "v"u8.ToArray(), "text/plain");
         var terminal = cluster.Terminal($"{line}\nGET k\n");
         Assert.Equal(1, await terminal.RunAsync());
         Assert.Equal(said + "\n", terminal.Error.ToString());
@@ -67,7 +67,7 @@ public class Refusals
     [Fact]
     public async Task A_value_that_no_node_would_accept_is_not_sent()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllBytesAsync(cluster.PathOf("in"), new byte[2 * Limits.ValueBytes]);
         string[][] commands =
         [
@@ -86,8 +86,8 @@ public class Refusals
     [Fact]
     public async Task Each_missing_key_of_several_is_reported_at_its_position()
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("k", "v"u8.ToArray(), "text/plain");
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("k", "v"u8.ToArray(), "text/plain");
         var terminal = cluster.Terminal();
         Assert.Equal(2, await terminal.RunAsync("mget", "missing", "k", "--json"));
         var lines = terminal.Out.ToString().TrimEnd().Split('\n');
@@ -102,10 +102,10 @@ public class Refusals
     [Fact]
     public async Task A_refusal_names_its_node_once()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         foreach (var server in cluster.Servers)
             server.FailFirst(
-                int.MaxValue, c => FakeApi.ProblemAsync(c, 503, $"{server.Name} reaches no majority."));
+                int.MaxValue, c => Replies.ProblemAsync(c, 503, $"{server.Name} reaches no majority."));
         Assert.Equal(
             "A could not serve this within the deadline (it reaches no majority).\n",
             await ErrorsAsync(cluster, "get", "k", "--server", "A", "--timeout", "1"));
@@ -123,7 +123,7 @@ public class Refusals
             await ErrorsAsync(cluster, "get", "k", "--server", "A", "--timeout", "1"));
     }
 
-    private static async Task<string> ErrorsAsync(FakeCluster cluster, params string[] command)
+    private static async Task<string> ErrorsAsync(ApiCluster cluster, params string[] command)
     {
         var terminal = cluster.Terminal();
         Assert.Equal(4, await terminal.RetryAsync(command));

@@ -14,7 +14,7 @@ public sealed class TokenCommands : IDisposable
     [Fact]
     public async Task A_token_that_was_not_created_leaves_no_file()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         var file = _folder["web.token"];
         Assert.Equal(

@@ -30,7 +30,7 @@ public class ApplicationDiagnoses
     [Fact]
     public async Task A_stored_report_can_neither_redraw_the_screen_nor_add_to_the_command_that_dismisses_it()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Report = """{"Silo":"a","Problem":"\u001b[2J\nerror: forged","Advice":"\u001b[H"}""";
         await cluster.RunAsync("set", "cluster/~notices/losses/it's\t", Report, "--application", "shop");
         var terminal = cluster.Terminal();

@@ -211,7 +211,7 @@ public class Diagnoses
     [Fact]
     public async Task A_node_that_is_down_is_found_with_the_end_of_its_log()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         await DiagnoseAsync(cluster, ExitCode.Ok, "All 2 nodes serve.");
         await cluster.B.GoDownAsync();
         await File.WriteAllTextAsync(cluster.PathOf("B.log"), "old\nB stopped after 0.1 s\n\n");
@@ -231,7 +231,7 @@ public class Diagnoses
     }
 
     /// <summary>Runs the command until it begins with this: a server may be too busy to answer in time.</summary>
-    private static async Task DiagnoseAsync(FakeCluster cluster, int code, string start)
+    private static async Task DiagnoseAsync(ApiCluster cluster, int code, string start)
     {
         var output = "";
         await Poll.UntilAsync(

@@ -62,7 +62,7 @@ public sealed class Verifications
     private static async Task<(int Code, FakeTerminal Terminal, long Rate)> RunAsync(
         VerificationStatus result, params string[] options)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var asked = 0L;
         cluster.Verify = rate =>
         {

@@ -58,11 +58,11 @@ public class Statements
     [Fact]
     public async Task A_script_takes_JSON_over_several_lines_and_carries_out_what_follows_broken_JSON()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(
             "SET a {\n  \"x\": [\n    1\n  ]\n}\nGET a\nSET b {\n\"y\": 1\nGET a\nSET c {\n");
         Assert.Equal(1, await terminal.RunAsync());
-        Assert.Equal(["a"], cluster.Store.Entries.Keys);
+        Assert.Equal(["a"], cluster.Entries.Keys);
         const string value = "{\n  \"x\": [\n    1\n  ]\n}";
         Assert.Equal($"created, revision 1\n{value}\n{value}\n", terminal.Out.ToString());
         const string broken =

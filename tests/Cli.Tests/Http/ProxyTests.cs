@@ -36,7 +36,7 @@ public class ProxyTests
     [Fact]
     public async Task A_restore_goes_in_smaller_requests_and_resumes_when_the_limit_is_raised()
     {
-        await using var source = await StoreCluster.StartAsync();
+        await using var source = await ApiCluster.StartAsync();
         await source.RunAsync("mset", "a", Quotes, "b", Quotes, "c", Quotes);
         await source.RunAsync("backup", source.PathOf("small"));
         await source.RunAsync("set", "d", TooLarge);
@@ -70,21 +70,21 @@ public class ProxyTests
     {
         await using var cluster = await BehindProxyAsync();
         var said = await RefusedAsync(
-            cluster, "set", "k", TooLarge, "--server", cluster.Url.Replace("//", "//me:secret@"));
+            cluster, "set", "k", TooLarge, "--server", cluster.A.Address.Replace("//", "//me:secret@"));
         Assert.Contains("are not sent", said);
-        Assert.Contains($"A proxy at {cluster.Url} ", said);
+        Assert.Contains($"A proxy at {cluster.A.Address} ", said);
     }
 
-    private static async Task<string> RefusedAsync(StoreCluster cluster, params string[] words)
+    private static async Task<string> RefusedAsync(ApiCluster cluster, params string[] words)
     {
         var terminal = cluster.Terminal();
         Assert.True(await terminal.RunAsync(words) == 1, $"{terminal.Error}");
         return $"{terminal.Error}";
     }
 
-    private static async Task<StoreCluster> BehindProxyAsync()
+    private static async Task<ApiCluster> BehindProxyAsync()
     {
-        var cluster = await StoreCluster.StartAsync();
+        var cluster = await ApiCluster.StartAsync();
         cluster.Fault = context =>
         {
             var isRefused = context.Request.ContentLength > Limit;

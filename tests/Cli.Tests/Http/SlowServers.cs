@@ -9,7 +9,7 @@ public class SlowServers
     [Fact]
     public async Task A_slow_node_is_passed_over_unless_it_is_named_has_recovered_or_is_the_last()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         Announce(cluster, slow: "A");
         var passed = await cluster.RunAsync("set", "k", "v");
         Assert.Equal("A is slow (its disk reads slowly); B answered\n", $"{passed.Error}");
@@ -27,7 +27,7 @@ public class SlowServers
     [Fact]
     public async Task The_status_names_a_slow_node_once_and_still_succeeds()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         Announce(cluster, slow: "B");
         var terminal = cluster.Terminal();
         Assert.Equal(0, await terminal.RetryAsync("status"));
@@ -37,10 +37,10 @@ public class SlowServers
     [Fact, Tier(2)]
     public async Task A_running_watch_moves_away_from_a_slow_node_and_misses_nothing()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         cluster.B.Fault = _ =>
         {
-            cluster.Store.Put("between", "v"u8.ToArray(), "text/plain");
+            cluster.Put("between", "v"u8.ToArray(), "text/plain");
             return Task.FromResult(false);
         };
         var terminal = cluster.Terminal();
@@ -55,7 +55,7 @@ public class SlowServers
     [Fact, Tier(2)]
     public async Task No_command_is_sent_to_the_first_two_of_five_nodes_if_they_hang()
     {
-        await using var cluster = await FakeCluster.StartAsync(5);
+        await using var cluster = await ApiCluster.StartAsync(5);
         cluster.A.Hangs = cluster.B.Hangs = true;
         await cluster.RunAsync("set", "k", "v");
         Assert.Equal("v\n", $"{(await cluster.RunAsync("get", "k")).Out}");
@@ -65,7 +65,7 @@ public class SlowServers
     [Fact, Tier(2)]
     public async Task A_context_with_one_server_finds_another_if_that_is_slow_or_hangs()
     {
-        await using var cluster = await FakeCluster.StartAsync(5);
+        await using var cluster = await ApiCluster.StartAsync(5);
         using var user = new TempFolder();
         Announce(cluster, slow: "A");
         await RunAsync("context", "add", "one", cluster.A.Address);
@@ -88,7 +88,7 @@ public class SlowServers
         }
     }
 
-    private static void Announce(FakeCluster cluster, string? slow) => cluster.Store.Listed =
+    private static void Announce(ApiCluster cluster, string? slow) => cluster.Listed =
     [
         .. cluster.Servers.Select(server =>
             new NodeStatus(server.Name, "up", true, new Uri(server.Address).Authority, 0, true, 0, 0, 0)

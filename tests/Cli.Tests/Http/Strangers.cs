@@ -13,8 +13,8 @@ public class Strangers
     [InlineData(200)]
     public async Task Another_server_answers_and_the_one_that_is_no_node_is_named(int status)
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
-        cluster.Store.Put("k", "v"u8.ToArray(), "text/plain");
+        await using var cluster = await ApiCluster.StartAsync(2);
+        cluster.Put("k", "v"u8.ToArray(), "text/plain");
         cluster.A.FailFirst(int.MaxValue, context => SendAsync(context, status));
         var terminal = await cluster.RunAsync("get", "k");
         Assert.Equal("v\n", terminal.Out.ToString());
@@ -22,7 +22,7 @@ public class Strangers
             $"A sent a response that is not from an OrleansKv node ({cluster.A.Address} answered {status} with the "
             + "page 'Sign in'); B answered\n",
             terminal.Error.ToString());
-        Assert.Equal("created, revision 2\n", (await cluster.RunAsync("set", "other", "w")).Out.ToString());
+        Assert.Equal("created, revision 1\n", (await cluster.RunAsync("set", "other", "w")).Out.ToString());
         Assert.Equal("deleted\n", (await cluster.RunAsync("del", "k")).Out.ToString());
     }
 
@@ -35,7 +35,7 @@ public class Strangers
     [InlineData(4, "token", "list")]
     public async Task No_answer_of_a_page_is_taken_for_a_result(int code, params string[] words)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.A.FailFirst(int.MaxValue, context => SendAsync(context, 200));
         var terminal = cluster.Terminal();
         Assert.Equal(code, await terminal.RetryAsync([.. words, "--timeout", "0.5"]));
@@ -46,7 +46,7 @@ public class Strangers
     [Fact]
     public async Task A_node_that_runs_without_TLS_is_reported_as_such()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var host = "";
         cluster.Fault = context =>
         {

@@ -11,7 +11,7 @@ public sealed class WrongClocks
     [InlineData(24), InlineData(-24)]
     public async Task Commands_go_by_the_time_of_the_store(int hoursAhead)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.Clock.Offset = TimeSpan.FromHours(-hoursAhead);
         var now = cluster.Clock.GetUtcNow();
         var file = cluster.PathOf("lines");

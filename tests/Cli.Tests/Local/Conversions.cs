@@ -19,7 +19,7 @@ public sealed class Conversions
         await using var node = builder.Build();
         node.MapNotReady(() => ("Please wait.", "converting", 40));
         await node.StartAsync();
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         Assert.NotEqual(0, await terminal.RetryAsync(command, "--server", node.Urls.Single()));
         var said = terminal.Out.ToString();

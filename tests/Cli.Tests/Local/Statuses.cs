@@ -12,7 +12,7 @@ public class Statuses
     [Fact]
     public async Task Servers_are_named_by_their_addresses_and_need_no_home()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var address = cluster.A.Address["http://".Length..];
         var elsewhere = new FakeTerminal { Environment = { ["KV_HOME"] = "/no/such/home" } };
         Assert.Equal(0, await elsewhere.RetryAsync("status", "--server", address));
@@ -37,7 +37,7 @@ public class Statuses
     [Fact]
     public async Task A_node_that_accepts_but_does_not_answer_is_not_called_down()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.A.GoDownAsync();
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();

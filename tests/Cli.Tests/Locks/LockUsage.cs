@@ -17,7 +17,7 @@ public class LockUsage
     [InlineData("elect job --ttl 5", "are for candidates")]
     public async Task A_wrong_command_line_says_what_to_do(string line, string advice)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync(line.Split(' ')));
         Assert.Contains(advice, terminal.Error.ToString(), StringComparison.Ordinal);
@@ -27,7 +27,7 @@ public class LockUsage
     [Fact]
     public async Task A_timeout_limits_the_wait()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("locks/job/holder", Value.FromText("other"));
         await cluster.RunAsync("locks");
         // On a busy machine the time may be over before the store has answered.
@@ -37,7 +37,7 @@ public class LockUsage
     [Fact]
     public async Task Without_a_command_the_lock_is_held_and_listed_until_an_interrupt()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var (holder, waiter) = (cluster.Terminal(), cluster.Terminal());
         var holding = holder.RunAsync("elect", "jobs/1", "me");
         await Poll.UntilAsync("it prints its token", () => holder.Out.ToString().Trim() == "1");

@@ -31,7 +31,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task The_command_has_the_bytes_limits_signals_and_files_of_the_caller()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal(Arguments, await OutputAsync(cluster, Caller + "compare \"$@\""));
     }
 
@@ -39,7 +39,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task The_script_leaves_no_trace_in_the_command()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var script = $$"""
             mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone; touch clone/src/build.env
             cat >tools/dotnet <<END
@@ -62,7 +62,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_signal_that_is_no_stop_reaches_the_command_and_not_its_children()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         string[] signals = ["HUP", "USR1", "USR2", "ALRM", "WINCH", "40"];
         await File.WriteAllTextAsync(cluster.PathOf("service"), $$"""
             sleep 600 & worker=$!
@@ -88,7 +88,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_stop_also_reaches_the_child_for_which_a_script_waits()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap 'echo cleaned up; exit 7' TERM
             sh -c "kill $PPID; exec sleep 600"
@@ -100,7 +100,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_command_that_a_signal_ends_leaves_no_child_without_the_lock()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = "\"$@\" lock job -- sh -c 'sleep 600 & kill -USR1 $PPID; wait'; echo $?";
         Assert.Equal("138\n", await OutputAsync(cluster, Script));
     }
@@ -109,7 +109,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_job_whose_shell_gets_the_signal_before_kv_is_not_left_without_the_lock()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = "\"$@\" lock job -- sh -c '(sleep 20; echo unlocked) & kill $$'; echo $?";
         Assert.Equal("143\n", await OutputAsync(cluster, Script));
     }
@@ -117,7 +117,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_process_that_a_successful_command_leaves_behind_outlives_the_lock()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = "mkfifo f; \"$@\" lock job -- sh -c 'cat f &'; echo alive $? >f";
         Assert.Equal("alive 0\n", await OutputAsync(cluster, Script));
     }
@@ -125,7 +125,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_command_that_exits_with_the_code_of_a_signal_keeps_what_it_left_behind()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = """
             "$@" lock job -- sh -c '(until [ -s f ]; do sleep 0.05; done; cat f) & exit 143'
             echo alive $? >f
@@ -136,7 +136,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_job_that_outlives_its_shell_gets_one_signal_and_can_clean_up()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap 'sh -c "echo >begun; exec sleep 1"; echo cleaned up $?; exit' TERM
             sh -c "kill $1; exec sleep 600"
@@ -153,7 +153,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_child_that_is_started_after_the_signal_is_asked_to_stop()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("late"), """
             trap 'echo asked; exit' TERM
             sleep 600 & echo >begun; wait
@@ -170,7 +170,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_signal_to_the_whole_group_reaches_the_job_once()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap 'sleep 1; echo cleaned up $?; exit' TERM
             sleep 600 & echo >begun; wait
@@ -186,7 +186,7 @@ public class LockWrapping
     [ProgramFact("setsid")] // util-linux, whose script takes these options
     public async Task An_interrupt_to_kv_alone_reaches_a_command_in_a_terminal()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap 'exit 7' INT
             sleep 600 & kill -INT $PPID; wait
@@ -202,7 +202,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task The_guard_ends_an_orphan_for_which_kv_was_waiting_when_it_was_killed()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = """
             mkfifo errors
             "$@" lock job -- sh -c 'trap "" TERM; sleep 600 & kill -9 $$' 2>errors &
@@ -215,7 +215,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task The_guard_ends_the_orphan_of_a_running_command_when_kv_is_killed()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = """
             "$@" lock job -- sh -c '(sleep 600 &); sleep 4; echo ran; kill -9 $PPID; sleep 600' &
             """;
@@ -270,7 +270,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task The_CA_can_come_from_a_pipe()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var now = cluster.Clock.GetUtcNow();
         using var ca = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256)
@@ -280,7 +280,7 @@ public class LockWrapping
     }
 
     /// <summary>In the script, "$@" runs kv: its copy here needs the frameworks of the tests for a lock.</summary>
-    private static Process Start(StoreCluster cluster, string script)
+    private static Process Start(ApiCluster cluster, string script)
     {
         var tests = Path.ChangeExtension(typeof(LockWrapping).Assembly.Location, null);
         return Pipes.Start(cluster.PathOf(""), $"""
@@ -290,7 +290,7 @@ public class LockWrapping
             """);
     }
 
-    private static async Task<string> OutputAsync(StoreCluster cluster, string script)
+    private static async Task<string> OutputAsync(ApiCluster cluster, string script)
     {
         using var shell = Start(cluster, script);
         var errors = shell.StandardError.ReadToEndAsync();

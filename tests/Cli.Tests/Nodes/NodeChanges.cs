@@ -10,20 +10,20 @@ namespace OrleansKv.Cli.Tests;
 /// <summary>What 'kv node' says about five voters that accept a change and never end it.</summary>
 public sealed class NodeChanges : IAsyncLifetime
 {
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
     private FakeTerminal _terminal = null!;
     private bool _isReady = true;
     private string? _interruptedMethod;
 
     public async Task InitializeAsync()
     {
-        _cluster = await StoreCluster.StartAsync();
+        _cluster = await ApiCluster.StartAsync();
         _terminal = _cluster.Terminal();
         _cluster.Fault = async context =>
         {
             if (context.Request.Method == _interruptedMethod) _terminal.Interrupts.Raise();
             context.Response.Headers["Served-By"] = "OrleansKv";
-            var status = _cluster.Status with { Ready = _isReady, Voters = ["A", "B", "C", "D", "E"] };
+            var status = _cluster.A.Status with { Ready = _isReady, Voters = ["A", "B", "C", "D", "E"] };
             if (context.Request.Method == "POST") context.Response.StatusCode = 204;
             else await context.Response.WriteAsJsonAsync(status);
             return true;

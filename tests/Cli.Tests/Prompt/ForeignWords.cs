@@ -46,7 +46,7 @@ public class ForeignWords
     [InlineData("frobnicate", "'FROBNICATE' is not a command: HELP lists them.")]
     public async Task A_word_of_another_store_is_answered_with_the_one_of_kv(string line, string said)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(line + "\n");
         Assert.Equal(1, await terminal.RunAsync());
         Assert.Equal(said + "\n", terminal.Error.ToString());
@@ -59,8 +59,8 @@ public class ForeignWords
     [InlineData("b*c", "b*c")]
     public async Task A_star_at_the_end_of_a_prefix_is_a_wildcard(string prefix, string keys)
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        foreach (var key in new[] { "a/1", "a/2", "b*c" }) cluster.Store.Put(key, [], Value.Binary);
+        await using var cluster = await ApiCluster.StartAsync();
+        foreach (var key in new[] { "a/1", "a/2", "b*c" }) cluster.Put(key, [], Value.Binary);
         var wanted = keys.Replace(' ', '\n') + "\n";
         Assert.Equal(wanted, (await cluster.RunAsync("keys", prefix)).Out.ToString());
         var prompt = cluster.Terminal($"KEYS {prefix}\nKEYS '{prefix}'\n");
@@ -82,8 +82,8 @@ public class ForeignWords
     [InlineData("none", "")]
     public async Task Another_pattern_without_matches_is_explained(string prefix, string said)
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("user", [], Value.Binary);
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("user", [], Value.Binary);
         Assert.Equal(said, (await cluster.RunAsync("keys", prefix)).Error.ToString());
         Assert.Equal(said, (await cluster.RunAsync("export", "--prefix", prefix)).Error.ToString());
     }

@@ -14,12 +14,12 @@ public class Prompts
     [InlineData("SET k v", "Canceled; a change that was already sent may have taken effect.")]
     public async Task Only_an_interrupted_change_warns_that_it_may_have_taken_effect(string line, string message)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal($"{line}\n");
         cluster.A.Fault = async context =>
         {
             terminal.Interrupts.Raise();
-            await FakeApi.ProblemAsync(context, 503, "no majority");
+            await Replies.ProblemAsync(context, 503, "no majority");
             return true;
         };
         Assert.Equal(130, await terminal.RunAsync());
@@ -122,7 +122,7 @@ public class Prompts
     [Fact]
     public async Task The_help_fits_80_columns_and_has_every_word()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(
             "HELP\n" + string.Concat(Vocabulary.Words.Select(w => $"HELP {w.Name}\n")));
         Assert.Equal(0, await terminal.RunAsync());
@@ -165,7 +165,7 @@ public class Prompts
     [Fact]
     public async Task A_script_on_standard_input_runs_without_prompt_and_ends_with_the_first_failure()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal =
             cluster.Terminal("SET \"a key\" \"a value\"\nget \"a key\"\nget none\n\nkeys\nEXIT\nget x\n");
         Assert.Equal(2, await terminal.RunAsync());
@@ -176,7 +176,7 @@ public class Prompts
     [Fact]
     public async Task A_script_takes_all_words_and_values_from_files_and_into_files()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         byte[] bytes = [0, 255, 10];
         await File.WriteAllBytesAsync(cluster.PathOf("in"), bytes);
         var terminal = cluster.Terminal(
@@ -186,8 +186,8 @@ public class Prompts
         Assert.Equal(0, await terminal.RunAsync());
         Assert.Equal(bytes, await File.ReadAllBytesAsync(cluster.PathOf("out")));
         Assert.Equal(
-            $"created, revision 1\n3 bytes written to {cluster.PathOf("out")}\n5\n4\nx: created, revision 4\n"
-            + "y: created, revision 5\nx = 1\ny = 2\ncreated, revision 6\nnever expires, revision 7\n"
+            $"created, revision 1\n3 bytes written to {cluster.PathOf("out")}\n5\n4\nx: created, revision 1\n"
+            + "y: created, revision 1\nx = 1\ny = 2\ncreated, revision 1\nnever expires, revision 2\n"
             + "never expires\nTiming is on.\n1\n",
             terminal.Out.ToString());
         Assert.Matches(@"^\(\d+[.,]\d ms\)\n$", terminal.Error.ToString());
@@ -196,7 +196,7 @@ public class Prompts
     [Fact]
     public async Task A_script_with_json_prints_objects()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal("set k v\nget none\nincr n\nttl k\nkeys\n");
         Assert.Equal(2, await terminal.RunAsync("--json"));
         foreach (var line in terminal.Out.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries))
@@ -208,7 +208,7 @@ public class Prompts
     [Fact]
     public async Task A_command_for_a_server_that_is_down_continues_at_the_next_and_reports_it_once()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         await cluster.B.GoDownAsync();
         var terminal = cluster.Terminal("SET k {\"a\": 1}\nGET k\n");
         Assert.Equal(0, await terminal.RunAsync("--server", "B"));
@@ -219,9 +219,9 @@ public class Prompts
     [Fact]
     public async Task A_script_without_a_failure_exits_with_0_and_clears_without_a_question()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         Assert.Equal(0, await cluster.Terminal("set k v\nuse b\nclear\nstatus\n").RunAsync());
-        Assert.Empty(cluster.Store.Entries);
+        Assert.Empty(cluster.Entries);
         Assert.Equal("POST", cluster.B.Requests.Single().Method);
     }
 

@@ -68,7 +68,7 @@ public class Scripts
 
     private static async Task<(int Code, string Value, string Errors)> RunAsync(byte[] script)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawInput = script;
         var code = await terminal.RunAsync();

@@ -26,8 +26,8 @@ public class ClosedTerminals
 
     private static async Task EndsAsync(string arguments, string shown, Func<Pane, Task>? proceed = null)
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
-        for (var i = 0; i < 40; i++) cluster.Store.Put($"k{i:00}", [], Value.Binary);
+        await using var cluster = await ApiCluster.StartAsync(2);
+        for (var i = 0; i < 40; i++) cluster.Put($"k{i:00}", [], Value.Binary);
         foreach (var environment in (string[])["", WithoutSignal])
         {
             using var pane = Pane.Start(cluster, arguments, environment);

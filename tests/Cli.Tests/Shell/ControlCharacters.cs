@@ -29,7 +29,7 @@ public class ControlCharacters
     [Fact]
     public async Task Keys_that_look_the_same_differ_on_a_terminal()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         string[] keys = ["a b", "a b ", "a b\u200b", "a\u00a0b"];
         foreach (var key in keys) await cluster.SetAsync(key, Value.FromText(""));
         var terminal = cluster.Terminal();
@@ -41,7 +41,7 @@ public class ControlCharacters
 
     private static async Task<string> RunAsync(string line, bool isTerminal)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync($"k{Controls}", Value.FromText($"\u001b{Controls}"));
         await cluster.SetAsync("json", new(Encoding.UTF8.GetBytes($"[\"\\{Controls}\"]"), Value.Json));
         var terminal = cluster.Terminal();

@@ -18,7 +18,7 @@ public class NotUtf8
     [InlineData("set", "k", "@caf\uFFFD")]
     public async Task An_argument_of_other_bytes_is_refused_and_asks_no_server(params string[] arguments)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var at = Array.FindIndex(arguments, a => a.Contains('\uFFFD'));
         var terminal = cluster.Terminal();
         terminal.RawArguments = [.. arguments.Select((a, i) => i == at ? Latin1 : Encoding.UTF8.GetBytes(a))];
@@ -33,36 +33,36 @@ public class NotUtf8
     [Fact]
     public async Task A_real_replacement_character_is_accepted_where_the_bytes_are_known()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawArguments = [.. new[] { "set", "a\uFFFD", "v" }.Select(Encoding.UTF8.GetBytes)];
         Assert.Equal(0, await terminal.RunAsync("set", "a\uFFFD", "v"));
-        Assert.Equal(["a\uFFFD"], cluster.Store.Entries.Keys);
+        Assert.Equal(["a\uFFFD"], cluster.Entries.Keys);
 
         var unknown = cluster.Terminal();
         Assert.Equal(1, await unknown.RunAsync("set", "a\uFFFD", "w"));
         Assert.Contains("\\ufffd at the prompt", unknown.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(0, await cluster.Terminal("SET b\\ufffd v\n").RunAsync());
-        Assert.Contains("b\uFFFD", cluster.Store.Entries.Keys);
+        Assert.Contains("b\uFFFD", cluster.Entries.Keys);
     }
 
     [LinuxFact]
     public async Task Two_keys_in_Latin_1_do_not_become_one()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         using var kv = Pipes.Start(
             cluster, "\"$0\" \"$1\" set \"$(printf 'caf\\351')\" 1; \"$0\" \"$1\" set \"$(printf 'caf\\350')\" 2; "
             + "\"$0\" \"$1\" set \"$(printf 'caf\\357\\277\\275')\" 3");
         Assert.Equal("created, revision 1\n", await kv.StandardOutput.ReadToEndAsync());
         var said = (await kv.StandardError.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, said.Count(l => l.Contains("Argument 2", StringComparison.Ordinal)));
-        Assert.Equal(["caf\uFFFD"], cluster.Store.Entries.Keys);
+        Assert.Equal(["caf\uFFFD"], cluster.Entries.Keys);
     }
 
     [Fact]
     public async Task A_bad_line_of_a_script_is_rejected_with_its_number_and_the_others_are_executed()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         byte[] script =
         [
             .. "SET a 1\nSET "u8, .. Latin1, .. " 1\r\nSET b 2\nSET c {\n"u8, .. Latin1, (byte)'\n',
@@ -71,7 +71,7 @@ public class NotUtf8
         var terminal = cluster.Terminal();
         terminal.RawInput = script;
         Assert.Equal(1, await terminal.RunAsync());
-        Assert.Equal(["a", "b"], cluster.Store.Entries.Keys.Order());
+        Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
         Assert.StartsWith(
             "Line 2 of standard input was not executed: byte 8 of the line (0xE9) is not UTF-8. Store a binary "
             + "value with @file.\n",
@@ -83,16 +83,16 @@ public class NotUtf8
     [Fact]
     public async Task A_value_from_a_file_or_standard_input_may_be_any_bytes()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllBytesAsync(cluster.PathOf("in"), Latin1);
         await cluster.RunAsync("set", "file", "@" + cluster.PathOf("in"));
         await cluster.RunAsync("mset", "many", "@" + cluster.PathOf("in"));
         var terminal = cluster.Terminal();
         terminal.RawInput = Latin1;
         Assert.Equal(0, await terminal.RunAsync("set", "input", "@-", "--type", "text/plain;charset=latin1"));
-        Assert.All(cluster.Store.Entries.Values, e => Assert.Equal(Latin1, e.Bytes));
-        Assert.Equal("application/octet-stream", cluster.Store.Entries["file"].Type);
-        Assert.Equal("text/plain;charset=latin1", cluster.Store.Entries["input"].Type);
+        Assert.All(cluster.Entries.Values, e => Assert.Equal(Latin1, e.Bytes));
+        Assert.Equal("application/octet-stream", cluster.Entries["file"].Type);
+        Assert.Equal("text/plain;charset=latin1", cluster.Entries["input"].Type);
         var json = cluster.Terminal();
         json.RawInput = [(byte)'"', .. Latin1, (byte)'"'];
         Assert.Equal(1, await json.RunAsync("set", "json", "@-", "--type", "application/json"));
@@ -107,7 +107,7 @@ public class NotUtf8
     [InlineData("SET \"\\ud83d\" v", "The key is not valid UTF-8.")]
     public async Task Half_of_a_surrogate_pair_is_refused_at_the_prompt(string line, string said)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(line + "\n");
         Assert.Equal(1, await terminal.RunAsync());
         Assert.Equal(said + "\n", terminal.Error.ToString());

@@ -7,11 +7,11 @@ public sealed class Folders : IAsyncLifetime
 {
     private const string All = "a a/ a/1 a/b/2 a0 log/2026-01-02T03:04:05 u:Smith v.w";
 
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
     public async Task InitializeAsync()
     {
-        _cluster = await StoreCluster.StartAsync();
+        _cluster = await ApiCluster.StartAsync();
         await FillAsync(All.Split(' '));
     }
 
@@ -69,7 +69,7 @@ public sealed class Folders : IAsyncLifetime
             await FillAsync(Enumerable.Range(0, 1100).Select(_ => $"w/{written++:d6}".PadRight(Limits.KeyBytes, 'x')));
             return false;
         };
-        using var client = new HttpKeyValueClient(new() { Nodes = { _cluster.Url }, LearnNodes = false });
+        using var client = new HttpKeyValueClient(new() { Nodes = { _cluster.A.Address }, LearnNodes = false });
         Assert.Equal(1100, await client.DeleteRangeAsync(new() { Prefix = "w/" }).Soon());
     }
 

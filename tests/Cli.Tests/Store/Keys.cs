@@ -23,7 +23,7 @@ public class Keys
     [InlineData("a\0b", "/_/key?name=a%00b")]
     public async Task A_key_arrives_exactly_as_it_was_written(string key, string target)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.Terminal().RunAsync("get", "--", key);
         Assert.StartsWith(target, cluster.A.Requests.Single().Target, StringComparison.Ordinal);
         Assert.Equal(key, Uri.UnescapeDataString(target[(target.IndexOf('=') + 1)..].TrimStart('/')));
@@ -32,7 +32,7 @@ public class Keys
     [Fact]
     public async Task A_key_over_the_limit_is_rejected_without_a_request()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal(1, await cluster.Terminal().RunAsync("set", new string('k', Limits.KeyBytes + 1), "v"));
         Assert.Empty(cluster.A.Requests);
     }

@@ -8,7 +8,7 @@ public sealed class LongRanges
     [Fact, Tier(2)]
     public async Task A_delete_of_several_steps_reaches_the_end_of_its_range()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var prefix = new string('\u00e9', 500);
         for (var i = 0; i < 1100; i++) await cluster.SetAsync($"{prefix}{i:0000}", Value.FromJson(1));
         var before = cluster.Changes;

@@ -9,7 +9,7 @@ public class MoreWords
     [Fact]
     public async Task Numbers_are_counted_and_what_is_none_is_refused()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal("1\n", (await cluster.RunAsync("incr", "n")).Out.ToString());
         Assert.Equal("11\n", (await cluster.RunAsync("incr", "n", "10")).Out.ToString());
         Assert.Equal("8\n", (await cluster.RunAsync("DECR", "n", "3")).Out.ToString());
@@ -18,22 +18,24 @@ public class MoreWords
         await cluster.RunAsync("set", "text", "abc");
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync("incr", "text"));
-        Assert.Equal("The value is not an integer.\n", terminal.Error.ToString());
+        Assert.Equal(
+            "Only a 64-bit integer in decimal digits can be incremented; nothing was changed.\n",
+            terminal.Error.ToString());
     }
 
     [Fact]
     public async Task A_key_named_clear_is_counted_and_nothing_is_deleted()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "other", "v");
         await cluster.RunAsync("incr", "clear");
-        Assert.Equal(["clear", "other"], cluster.Store.Entries.Keys.Order());
+        Assert.Equal(["clear", "other"], cluster.Entries.Keys.Order());
     }
 
     [Fact]
     public async Task A_time_to_live_is_shown_and_set_and_removed()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "v");
         Assert.Equal("never expires\n", (await cluster.RunAsync("ttl", "k")).Out.ToString());
         var touched = await cluster.RunAsync("touch", "k", "600");
@@ -42,15 +44,15 @@ public class MoreWords
         var left = JsonDocument.Parse(shown.Out.ToString()).RootElement;
         Assert.InRange(left.GetProperty("ttl").GetDouble(), 500, 600);
         Assert.Equal("never expires, revision 3\n", (await cluster.RunAsync("persist", "k")).Out.ToString());
-        Assert.Equal("v", Encoding.UTF8.GetString(cluster.Store.Entries["k"].Bytes));
+        Assert.Equal("v", Encoding.UTF8.GetString(cluster.Entries["k"].Bytes));
     }
 
     [Fact]
     public async Task Several_values_are_stored_and_shown_and_the_first_failure_is_the_exit_code()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var stored = await cluster.RunAsync("mset", "a", "1", "b", "two words");
-        Assert.Equal("a: created, revision 1\nb: created, revision 2\n", stored.Out.ToString());
+        Assert.Equal("a: created, revision 1\nb: created, revision 1\n", stored.Out.ToString());
         var terminal = cluster.Terminal();
         Assert.Equal(2, await terminal.RunAsync("mget", "a", "none", "b"));
         Assert.Equal("a = 1\nb = two words\n", terminal.Out.ToString());
@@ -64,10 +66,10 @@ public class MoreWords
     [InlineData("{\"results\":[{\"status\":200},{\"status\":200},{\"status\":200}]}")]
     public async Task An_answer_that_does_not_have_a_result_for_each_key_is_an_error(string answer)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.A.Fault = async context =>
         {
-            await FakeApi.SendAsync(context, 200, answer);
+            await Replies.SendAsync(context, 200, answer);
             return true;
         };
         var get = cluster.Terminal();
@@ -83,10 +85,10 @@ public class MoreWords
     [Fact]
     public async Task More_keys_than_a_batch_allows_are_sent_in_several()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var pairs = Enumerable.Range(0, 1_001).SelectMany(i => new[] { $"k{i}", "v" });
         await cluster.RunAsync(["mset", .. pairs]);
-        Assert.Equal(1_001, cluster.Store.Entries.Count);
+        Assert.Equal(1_001, cluster.Entries.Count);
         Assert.Equal(2, cluster.A.Requests.Count);
     }
 
@@ -112,7 +114,7 @@ public class MoreWords
     [InlineData(0, "touch", "k", "60")]
     public async Task The_exit_code_says_how_it_ended(int code, params string[] arguments)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "text");
         Assert.Equal(code, await cluster.Terminal().RunAsync(arguments));
     }
@@ -123,7 +125,12 @@ public class MoreWords
     {
         const string Rule =
             "is not a valid time to live: use a number of seconds above 0 and at most 100 years, such as 60 or 1.5.";
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Fault = _ =>
+        {
+            cluster.Clock.Offset -= TimeSpan.FromHours(1); // so that the key does not expire between two commands
+            return Task.FromResult(false);
+        };
         await cluster.RunAsync("set", "k", "v", "--ttl", "4.03");
         await cluster.RunAsync("upd", "k", "v", "--ttl", "0.0001");
         Assert.Equal(["4.03", "0.001"], cluster.A.Requests.Select(r => r.Ttl));
@@ -174,7 +181,7 @@ public class MoreWords
     [Fact]
     public async Task Every_command_that_reports_its_end_reports_it_in_json_too()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("in"), "{\"key\":\"i\",\"value\":1}\n");
         string[][] commands =
         [

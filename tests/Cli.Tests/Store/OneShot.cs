@@ -9,23 +9,23 @@ public class OneShot
     [Fact]
     public async Task A_value_stored_by_set_is_shown_by_get_as_text()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal(
             "created, revision 1\n", (await cluster.RunAsync("set", "k", "grüße, world")).Out.ToString());
         Assert.Equal(
             "replaced, revision 2\n", (await cluster.RunAsync("SET", "k", "two words")).Out.ToString());
         Assert.Equal("two words\n", (await cluster.RunAsync("get", "k")).Out.ToString());
-        Assert.Equal("text/plain; charset=utf-8", cluster.Store.Entries["k"].Type);
+        Assert.Equal("text/plain; charset=utf-8", cluster.Entries["k"].Type);
     }
 
     [Fact]
     public async Task A_file_is_stored_and_returned_byte_for_byte()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         byte[] bytes = [0, 255, 10, 13, 128];
         await File.WriteAllBytesAsync(cluster.PathOf("in"), bytes);
         await cluster.RunAsync("set", "k", "@" + cluster.PathOf("in"));
-        Assert.Equal("application/octet-stream", cluster.Store.Entries["k"].Type);
+        Assert.Equal("application/octet-stream", cluster.Entries["k"].Type);
         Assert.Equal(bytes, (await cluster.RunAsync("get", "k", "--raw")).Bytes);
         Assert.Equal(
             Convert.ToBase64String(bytes) + "\n", (await cluster.RunAsync("get", "k")).Out.ToString());
@@ -34,7 +34,7 @@ public class OneShot
     [Fact]
     public async Task An_at_sign_is_doubled_and_a_leading_dash_follows_two_dashes()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "@@home");
         await cluster.RunAsync("set", "n", "--", "-5");
         Assert.Equal("@home", Text(cluster, "k"));
@@ -44,7 +44,7 @@ public class OneShot
     [Fact]
     public async Task A_json_type_is_sent_in_the_envelope_and_checked()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "{\"a\": 1.0}", "--type", "application/json");
         Assert.Equal("{\"a\": 1.0}", Text(cluster, "k"));
         Assert.Equal(1, await cluster.Terminal().RunAsync("set", "k", "{", "--type", "application/json"));
@@ -68,7 +68,7 @@ public class OneShot
     [InlineData(0, "clear", "--yes")]
     public async Task The_exit_code_says_how_it_ended(int code, params string[] arguments)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "first");
         Assert.Equal(code, await cluster.Terminal().RunAsync(arguments));
     }
@@ -76,7 +76,7 @@ public class OneShot
     [Fact]
     public async Task Json_output_is_one_object_a_line_for_ends_of_both_kinds()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var output = (await cluster.RunAsync("set", "k", "v", "--json")).Out.ToString();
         var set = JsonDocument.Parse(output).RootElement;
         Assert.Equal(
@@ -92,9 +92,11 @@ public class OneShot
     [Fact]
     public async Task Keys_are_listed_over_all_pages_up_to_the_limit()
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        for (var i = 0; i < 8; i++) cluster.Store.Put($"k{i}", [], Value.Binary);
+        await using var cluster = await ApiCluster.StartAsync();
+        for (var i = 0; i < 8; i++) cluster.Put($"k{i}", [], Value.Binary);
+        cluster.ShortenPages(3);
         Assert.Equal(8, Lines(await cluster.RunAsync("keys")).Length);
+        Assert.Equal(3, cluster.A.Requests.Count);
         Assert.Equal(
             ["k0", "k1", "k2", "k3", "k4"], Lines(await cluster.RunAsync("keys", "k", "--limit", "5")));
         Assert.Empty(Lines(await cluster.RunAsync("keys", "x")));
@@ -103,7 +105,7 @@ public class OneShot
     [Fact]
     public async Task A_time_to_live_is_sent()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", "v", "--ttl", "60");
         Assert.Equal("60", cluster.A.Requests.Single().Ttl);
     }
@@ -111,6 +113,6 @@ public class OneShot
     private static string[] Lines(FakeTerminal terminal) =>
         terminal.Out.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private static string Text(FakeCluster cluster, string key) =>
-        Encoding.UTF8.GetString(cluster.Store.Entries[key].Bytes);
+    private static string Text(ApiCluster cluster, string key) =>
+        Encoding.UTF8.GetString(cluster.Entries[key].Bytes);
 }

@@ -11,7 +11,7 @@ public sealed class OperationTests
     public async Task It_ends_the_same_as_a_command_and_at_the_prompt(string name)
     {
         var given = OperationCases.Named(name);
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         foreach (var isPrompt in new[] { false, true })
         {
             await cluster.Store.ClearAsync(0, default);

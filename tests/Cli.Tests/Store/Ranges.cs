@@ -12,7 +12,7 @@ public sealed class Ranges
     [InlineData("take q/ --reverse", "q/3 three")]
     public async Task Keys_have_bounds_a_direction_and_a_count(string command, string lines)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("mset", "q/1", "one", "q/2", "two", "q/3", "three", "r", "other");
         Assert.Equal(lines.Replace(' ', '\n') + "\n", (await cluster.RunAsync(command.Split(' '))).Out.ToString());
     }
@@ -20,7 +20,7 @@ public sealed class Ranges
     [Fact]
     public async Task A_take_deletes_the_key_and_an_empty_queue_is_not_found()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "q/1", "one");
         Assert.Equal(ExitCode.Ok, await cluster.Terminal().RunAsync("take", "q/"));
         Assert.Equal(ExitCode.NotFound, await cluster.Terminal().RunAsync("take", "q/"));
@@ -30,7 +30,7 @@ public sealed class Ranges
     [Fact]
     public async Task The_prompt_takes_the_first_key_of_a_queue_that_is_named()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal("MSET q/1 first q/2 second\nTAKE q/\nTAKE ''\n");
         Assert.Equal(1, await terminal.RunAsync());
         Assert.Contains("first", $"{terminal.Out}");

@@ -16,7 +16,7 @@ public class Removals
     [InlineData("take jobs/ --from jobs/1", null)]
     public async Task An_empty_prefix_or_bound_works_with_a_warning(string line, string? warning)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Value.FromText("job"));
         var said = (await cluster.RunAsync(line.Split(' '))).Error.ToString();
         if (warning is null) Assert.Empty(said);
@@ -31,7 +31,7 @@ public class Removals
     [InlineData("echo GETDEL jobs/1 | \"$0\" \"$1\" 1<cluster.json", 6)]
     public async Task A_value_that_cannot_be_printed_can_be_imported_from_the_errors(string script, int code)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Binary);
         using var kv = Pipes.Start(cluster.PathOf(""), script);
         var said = await kv.StandardError.ReadToEndAsync().Soon();
@@ -44,17 +44,17 @@ public class Removals
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_take_whose_answer_is_lost_moves_on_if_another_worker_was_first(bool isKv)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         foreach (var key in new[] { "jobs/1", "jobs/2" }) await cluster.SetAsync(key, Value.FromText("job"));
         var deletes = 0;
         cluster.Fault = async context =>
         {
             if (context.Request.Method != "DELETE" || ++deletes > 1) return false;
             await cluster.RunAsync("take", "jobs/");
-            await FakeApi.ProblemAsync(context, 504, "The outcome is unknown.");
+            await Replies.ProblemAsync(context, 504, "The outcome is unknown.");
             return true;
         };
-        using var client = new HttpKeyValueClient(new() { Nodes = { cluster.Url } });
+        using var client = new HttpKeyValueClient(new() { Nodes = { cluster.A.Address } });
         var taken = isKv
             ? $"{(await cluster.RunAsync("take", "jobs/")).Out}"
             : (await client.TakeAsync(new() { Prefix = "jobs/" }))!.Key;
@@ -66,7 +66,7 @@ public class Removals
     [InlineData("getdel", "jobs/1")]
     public async Task So_can_one_whose_reader_has_left(string command, string argument)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Binary);
         var terminal = cluster.Terminal();
         terminal.IsPipeClosed = true;
@@ -79,7 +79,7 @@ public class Removals
     [InlineData("getdel", "jobs/1")]
     public async Task An_interrupt_during_the_delete_does_not_lose_the_value(string command, string argument)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Value.FromText("job"));
         var terminal = cluster.Terminal();
         cluster.Fault = context =>
@@ -99,14 +99,14 @@ public class Removals
     [InlineData("", "GETDEL jobs/1", "'base64 -d' decodes them")]
     public async Task The_advice_for_a_binary_value_can_be_followed(string line, string input, string advice)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Binary);
         var terminal = cluster.Terminal(input);
         Assert.Equal(0, await terminal.RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)));
         Assert.Equal($"(3 bytes of {Value.Binary} as base64; {advice})\n", terminal.Error.ToString());
     }
 
-    private static async Task AssertRestoresAsync(StoreCluster cluster, string entry)
+    private static async Task AssertRestoresAsync(ApiCluster cluster, string entry)
     {
         Assert.Empty(await cluster.ListAsync());
         Assert.Equal(0, await cluster.Terminal(entry).RunAsync("import", "-"));

@@ -86,7 +86,7 @@ public sealed class Reverts
     [InlineData("revert k --before 2999-01-31T12:00:00Z", "future")]
     public async Task A_command_that_may_be_a_mistake_is_refused_before_anything_is_sent(string command, string advice)
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync(command.Split(' ')));
         Assert.Contains(advice, $"{terminal.Error}", StringComparison.Ordinal);
@@ -110,7 +110,7 @@ public sealed class Reverts
     [Fact]
     public async Task A_node_of_an_older_release_is_named_as_the_cause()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.Fault = context =>
         {
             var request = context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!;

@@ -20,8 +20,8 @@ public class StoredJson
     [MemberData(nameof(Values))]
     public async Task Every_way_to_read_shows_the_text_that_was_stored(string json)
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
         string[][] commands =
         [
             ["get", "k"], ["get", "k", "--json"], ["mget", "k"], ["mget", "k", "--json"],
@@ -43,13 +43,13 @@ public class StoredJson
     [MemberData(nameof(Values))]
     public async Task Export_and_import_preserve_it(string json)
     {
-        await using var from = await FakeCluster.StartAsync();
-        from.Store.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
+        await using var from = await ApiCluster.StartAsync();
+        from.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
         var exported = Encoding.UTF8.GetString((await from.RunAsync("export")).Bytes);
         Assert.Equal($"{{\"key\":\"k\",\"value\":{json}}}\n", exported);
-        await using var to = await FakeCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
         Assert.Equal(0, await to.Terminal(exported).RunAsync("import", "-"));
-        Assert.Equal(json, Encoding.UTF8.GetString(to.Store.Entries["k"].Bytes));
+        Assert.Equal(json, Encoding.UTF8.GetString(to.Entries["k"].Bytes));
     }
 
     [Theory]
@@ -59,10 +59,10 @@ public class StoredJson
     public async Task A_file_with_a_byte_order_mark_comments_or_trailing_commas_is_stored_as_standard_JSON(
         string encoding, string text, string stored)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("in"), text, Encoding.GetEncoding(encoding));
         await cluster.RunAsync("set", "k", "@" + cluster.PathOf("in"), "--type", "application/json");
-        Assert.Equal(stored, Encoding.UTF8.GetString(cluster.Store.Entries["k"].Bytes));
+        Assert.Equal(stored, Encoding.UTF8.GetString(cluster.Entries["k"].Bytes));
         Assert.Equal(1, await cluster.Terminal().RunAsync("set", "k", "[1,]", "--type", "application/json"));
     }
 
@@ -70,16 +70,16 @@ public class StoredJson
     [MemberData(nameof(Values))]
     public async Task Set_sends_it(string json)
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("set", "k", json, "--type", "application/json");
-        Assert.Equal(json, Encoding.UTF8.GetString(cluster.Store.Entries["k"].Bytes));
+        Assert.Equal(json, Encoding.UTF8.GetString(cluster.Entries["k"].Bytes));
     }
 
     [Fact]
     public async Task Line_breaks_between_its_tokens_are_blanks_where_a_line_is_an_object()
     {
-        await using var cluster = await FakeCluster.StartAsync();
-        cluster.Store.Put("k", "{\n\"a\":\n1}"u8.ToArray(), Value.Json);
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("k", "{\n\"a\":\n1}"u8.ToArray(), Value.Json);
         string[][] commands =
             [["get", "k", "--json"], ["mget", "k", "--json"], ["watch", "--snapshot", "--count", "1", "--json"]];
         foreach (var command in commands)

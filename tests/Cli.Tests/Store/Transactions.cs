@@ -16,9 +16,9 @@ public sealed class Transactions : IAsyncLifetime
 
     private const string Created = "é: created, revision 1\nn: value 2, revision 1\nnone: no such key\n";
 
-    private StoreCluster _cluster = null!;
+    private ApiCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await StoreCluster.StartAsync();
+    public async Task InitializeAsync() => _cluster = await ApiCluster.StartAsync();
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

@@ -8,7 +8,7 @@ public class Watches
     [Fact]
     public async Task A_watch_that_cannot_reconnect_says_why_also_with_JSON()
     {
-        await using var cluster = await FakeCluster.StartAsync(1);
+        await using var cluster = await ApiCluster.StartAsync(1);
         var terminal = cluster.Terminal();
         var watching = terminal.RunAsync("watch", "--json");
         await ShowsAsync(terminal, "ready");
@@ -21,13 +21,13 @@ public class Watches
     [Fact]
     public async Task Changes_are_shown_as_they_happen_until_it_is_interrupted()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         var watching = terminal.RunAsync("watch", "users/");
         await ShowsAsync(terminal, "(watching; Ctrl-C ends it)");
         Put(cluster, "users/7", "anna");
         Put(cluster, "other", "v");
-        cluster.Store.Remove("users/7");
+        await cluster.DeleteAsync("users/7");
         await ShowsAsync(terminal, "delete users/7");
         Assert.Equal(
             "put users/7 = anna  (revision 1)\ndelete users/7  (revision 2)\n",
@@ -39,7 +39,7 @@ public class Watches
     [Fact]
     public async Task Another_server_resumes_where_the_lost_one_ended()
     {
-        await using var cluster = await FakeCluster.StartAsync(2);
+        await using var cluster = await ApiCluster.StartAsync(2);
         var terminal = cluster.Terminal();
         var watching = terminal.RunAsync("watch", "--count", "3");
         await ShowsAsync(terminal, "(watching; Ctrl-C ends it)");
@@ -48,8 +48,8 @@ public class Watches
         // Changes between two watches are delivered by the next one.
         cluster.B.Fault = async context =>
         {
-            if (cluster.Store.Entries.ContainsKey("c")) return false;
-            await FakeApi.ProblemAsync(context, 503, "Not yet.");
+            if (cluster.Entries.ContainsKey("c")) return false;
+            await Replies.ProblemAsync(context, 503, "Not yet.");
             return true;
         };
         await cluster.A.GoDownAsync(cutsRequests: true);
@@ -57,7 +57,7 @@ public class Watches
         Put(cluster, "c", "3");
         Assert.Equal(0, await watching);
         Assert.EndsWith(
-            "put b = 2  (revision 2)\nput c = 3  (revision 3)\n", terminal.Out.ToString(),
+            "put b = 2  (revision 1)\nput c = 3  (revision 1)\n", terminal.Out.ToString(),
             StringComparison.Ordinal);
         Assert.Contains("watching at B", terminal.Error.ToString(), StringComparison.Ordinal);
     }
@@ -65,11 +65,11 @@ public class Watches
     [Fact]
     public async Task A_token_that_is_too_old_is_followed_by_everything()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Put(cluster, "there", "1");
         cluster.A.FailFirst(2, context => context.Request.Headers["Last-Event-ID"].Count == 0
             ? EndAsync(context)
-            : FakeApi.ProblemAsync(context, 410, "The token is too old."));
+            : Replies.ProblemAsync(context, 410, "The token is too old."));
         var terminal = cluster.Terminal();
         Assert.Equal(0, await terminal.RunAsync("watch", "--count", "1"));
         Assert.Equal("put there = 1  (revision 1)\n", terminal.Out.ToString());
@@ -79,7 +79,7 @@ public class Watches
     [Fact]
     public async Task Skipping_renewals_is_asked_of_the_node_and_is_wrong_usage_with_histories()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Put(cluster, "a", "1");
         var isAsked = false;
         cluster.A.Fault = context =>
@@ -97,21 +97,21 @@ public class Watches
     [Fact]
     public async Task A_requested_snapshot_is_delivered_first()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         Put(cluster, "a", "1");
-        cluster.Store.Put("b", [0, 255], Value.Binary);
+        cluster.Put("b", [0, 255], Value.Binary);
         var terminal = cluster.Terminal();
         Assert.Equal(0, await terminal.RunAsync("watch", "--snapshot", "--count", "2"));
-        Assert.Equal("put a = 1  (revision 1)\nput b = 2 bytes  (revision 2)\n", terminal.Out.ToString());
+        Assert.Equal("put a = 1  (revision 1)\nput b = 2 bytes  (revision 1)\n", terminal.Out.ToString());
     }
 
     [Fact]
     public async Task A_watch_that_no_server_accepts_is_unavailable_and_a_rejected_one_is_wrong_usage()
     {
-        await using var cluster = await FakeCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.A.Fault = async context =>
         {
-            await FakeApi.ProblemAsync(context, 400, "No such prefix.");
+            await Replies.ProblemAsync(context, 400, "No such prefix.");
             return true;
         };
         var refused = cluster.Terminal();
@@ -125,11 +125,11 @@ public class Watches
     private static async Task EndAsync(HttpContext context)
     {
         context.Response.ContentType = "text/event-stream";
-        await context.Response.WriteAsync($"event: idle\nid: {FakeWatch.TooOld}\ndata: {{}}\n\n");
+        await context.Response.WriteAsync("event: idle\nid: too-old\ndata: {}\n\n");
     }
 
-    private static void Put(FakeCluster cluster, string key, string value) =>
-        cluster.Store.Put(key, System.Text.Encoding.UTF8.GetBytes(value), "text/plain; charset=utf-8");
+    private static void Put(ApiCluster cluster, string key, string value) =>
+        cluster.Put(key, System.Text.Encoding.UTF8.GetBytes(value), "text/plain; charset=utf-8");
 
     private static Task ShowsAsync(FakeTerminal terminal, string text) => Poll.UntilAsync(
         $"'{text}' is shown", () => $"{terminal.Out}{terminal.Error}".Contains(text, StringComparison.Ordinal),

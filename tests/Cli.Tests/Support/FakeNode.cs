@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Microsoft.Extensions.Hosting;
+using OrleansKv.TestKit.Memory;
 
 namespace OrleansKv.Cli.Tests.Support;
 
@@ -38,14 +40,24 @@ internal static class FakeNode
         var http =
             document.RootElement.GetProperty("nodes").GetProperty(node).GetProperty("http").GetString();
         File.WriteAllText(Path.Combine(data, Membership), Environment.GetEnvironmentVariable("ORLEANSKV_MEMBERSHIP"));
-        await using var server = await FakeServer.StartAsync(node, address: $"http://{http}");
+        await using var server = NewServer(node, new Uri($"http://{http}").Port);
+        await server.StartAsync();
         using var deaf = File.Exists(Path.Combine(data, Stubborn))
             ? PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => context.Cancel = true)
             : null;
         Console.WriteLine($"{node} serves.");
-        if (deaf is null) await server.WaitForShutdownAsync();
+        if (deaf is null) await server.App.WaitForShutdownAsync();
         else await new TaskCompletionSource().Task;
         return 0;
+    }
+
+    private static ApiServer NewServer(string node, int port)
+    {
+        var status = new ClusterStatus(
+            node, "up", true, null, "11111111-0000-0000-0000-000000000000", 1, 0,
+            [new(node, "self", true, null, null, true, 0, 4096, 0)]);
+        var engine = TestEngine.Over(new MemoryStore(TimeProvider.System), TimeProvider.System);
+        return new(engine) { Port = port, View = new FixedView { Status = status with { FeatureLevel = 5 } } };
     }
 
     private static string Named(string[] arguments, string name) =>

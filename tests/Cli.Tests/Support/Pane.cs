@@ -22,7 +22,7 @@ internal sealed class Pane : IDisposable
     /// <summary>The screen with its colors.</summary>
     public string Painted => Tmux("capture-pane", "-e", "-p", "-t", "kv").TrimEnd();
 
-    public static Pane Start(FakeCluster cluster, string arguments, string environment = "") =>
+    public static Pane Start(ApiCluster cluster, string arguments, string environment = "") =>
         Start(cluster.Folder, arguments, environment);
 
     /// <param name="home">The folder with the cluster file.</param>

@@ -1,26 +1,30 @@
 using System.Collections.Concurrent;
-using System.Net;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using OrleansKv.Api;
 
 namespace OrleansKv.Client.Tests.Support;
 
 /// <summary>The API in a real server on a free port, with faults that the test chooses.</summary>
 internal sealed class KvNode : IAsyncDisposable
 {
-    private readonly WebApplication _app;
+    private readonly ApiServer _server;
 
-    private KvNode(WebApplication app, FixedView view) => (_app, View) = (app, view);
+    private KvNode(IKeyValueStore store, TimeProvider clock, Action<ListenOptions>? listen)
+    {
+        View.Status = View.Status with { Nodes = [View.Status.Nodes[0] with { Http = null }] };
+        _server = new(TestEngine.Over(store, clock))
+        {
+            View = View,
+            Port = FreePorts.Next(),
+            Listen = listen,
+            Intercept = AnswerAsync,
+        };
+    }
 
     /// <summary>At first its status names no address, so clients learn nothing.</summary>
-    public FixedView View { get; }
+    public FixedView View { get; } = new();
 
-    public string Address => new Uri(_app.Urls.First()).Authority;
+    public string Address => _server.Address;
 
     /// <summary>What arrived, oldest first: method, target and idempotency key.</summary>
     public ConcurrentQueue<(string Method, string Target, string Id)> Requests { get; } = new();
@@ -34,19 +38,8 @@ internal sealed class KvNode : IAsyncDisposable
     public static async Task<KvNode> StartAsync(
         IKeyValueStore store, TimeProvider clock, Action<ListenOptions>? listen = null)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.ConfigureKestrel(
-            kestrel => kestrel.Listen(IPAddress.Loopback, FreePorts.Next(), listen ?? (_ => { })));
-        var view = new FixedView();
-        view.Status = view.Status with { Nodes = [view.Status.Nodes[0] with { Http = null }] };
-        builder.Services.AddEngine(TestEngine.Over(store, clock)).AddKeyValueApi();
-        builder.Services.AddSingleton<IClusterView>(view).AddSingleton<IClusterControl>(new NoControl());
-        builder.Logging.ClearProviders();
-        var app = builder.Build();
-        var node = new KvNode(app, view);
-        app.Use(next => context => node.AnswerAsync(context, () => next(context)));
-        app.MapKeyValueApi();
-        await app.StartAsync();
+        var node = new KvNode(store, clock, listen);
+        await node._server.StartAsync();
         return node;
     }
 
@@ -58,15 +51,9 @@ internal sealed class KvNode : IAsyncDisposable
     }
 
     /// <summary>Connections are refused from now on.</summary>
-    public async Task GoDownAsync()
-    {
-        var port = new Uri(_app.Urls.First()).Port;
-        using var stop = new CancellationTokenSource(TimeSpan.Zero);
-        await _app.StopAsync(stop.Token);
-        await FreePorts.ClosedAsync(port);
-    }
+    public Task GoDownAsync() => _server.GoDownAsync(cutsRequests: true);
 
-    public ValueTask DisposeAsync() => _app.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private Task AnswerAsync(HttpContext context, Func<Task> next)
     {
@@ -75,13 +62,5 @@ internal sealed class KvNode : IAsyncDisposable
         if (ExemptsStatus && target == "/_/cluster") return next();
         Requests.Enqueue((request.Method, target, request.Headers["Idempotency-Key"].ToString()));
         return Fault(context, next);
-    }
-
-    private sealed class NoControl : IClusterControl
-    {
-        public Task<string?> ReplaceDiskAsync(NodeId node) =>
-            throw new InvalidOperationException("No test asks for it.");
-
-        public string? Verify(long bytesPerSecond) => throw new InvalidOperationException("No test asks for it.");
     }
 }

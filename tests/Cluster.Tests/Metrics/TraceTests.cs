@@ -1,13 +1,10 @@
 using System.Collections.ObjectModel;
 using System.Diagnostics;
 using System.Net.Http.Json;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Trace;
-using OrleansKv.Api;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
@@ -29,7 +26,7 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
             .AddSource(OrleansKvDiagnostics.ActivitySourceName, HttpClientSource).AddInMemoryExporter(spans).Build();
         await using var api = await StartApiAsync(Cluster.Nodes[0]);
         await using var services = new ServiceCollection()
-            .AddOrleansKvHttp(o => o.Nodes.Add(new Uri(api.Urls.First()).Authority)).BuildServiceProvider();
+            .AddOrleansKvHttp(o => o.Nodes.Add(api.Address)).BuildServiceProvider();
 
         // A write may need a second round, or miss a replica. So write until one has gone the usual way.
         Activity[] all = [];
@@ -63,7 +60,7 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         using var traces = Sdk.CreateTracerProviderBuilder().AddNode().SetSampler(new AlwaysOnSampler())
             .AddInMemoryExporter(spans).Build();
         await using var api = await StartApiAsync(Cluster.Nodes[0]);
-        using var http = new HttpClient { BaseAddress = new(api.Urls.First()) };
+        using var http = new HttpClient { BaseAddress = new($"http://{api.Address}") };
 
         using var request = new HttpRequestMessage(new(method), key);
         if (method == "PUT") request.Content = JsonContent.Create(new { value = "hello" });
@@ -108,16 +105,14 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
             yield return span;
     }
 
-    private static async Task<WebApplication> StartApiAsync(SiloNode node)
+    private static async Task<ApiServer> StartApiAsync(SiloNode node)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton<IStartupFilter, HttpSpans>();
-        builder.Services.AddSingleton(node.Engine).AddSingleton<IClusterView>(node);
-        builder.Services.AddSingleton<IClusterControl>(new NoControl()).AddKeyValueApi();
-        var api = builder.Build();
-        api.MapKeyValueApi();
+        var api = new ApiServer(node.Engine)
+        {
+            DisposesEngine = false,
+            View = node,
+            Configure = builder => builder.Services.AddSingleton<IStartupFilter, HttpSpans>(),
+        };
         await api.StartAsync();
         return api;
     }
@@ -137,12 +132,5 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         {
             lock (Items) Items.Add(item);
         }
-    }
-
-    private sealed class NoControl : IClusterControl
-    {
-        public Task<string?> ReplaceDiskAsync(NodeId node) => Task.FromResult<string?>("No test asks for it.");
-
-        public string? Verify(long bytesPerSecond) => "No test asks for it.";
     }
 }

@@ -1,13 +1,10 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
-using OrleansKv.Api;
 using OrleansKv.Client;
 using OrleansKv.Embedded;
 using OrleansKv.Grains;
@@ -36,7 +33,7 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     };
 
     private ReplicaHost _replica = null!;
-    private WebApplication _server = null!;
+    private ApiServer _server = null!;
     private IHost _silo = null!;
     private IHost _client = null!;
 
@@ -124,20 +121,19 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     {
         TestCertificates.Create(_folder.Path, "doors");
         var certificate = X509Certificate2.CreateFromPemFile(_folder["A.crt"], _folder["A.key"]);
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(kestrel =>
+        _server = new(Engine)
         {
-            kestrel.Listen(IPEndPoint.Parse(_address.Http), listen => listen.UseHttps(certificate));
-            kestrel.Listen(IPEndPoint.Parse(_address.Redis!), listen => listen.UseHttps(certificate).UseRedis());
-        });
-        builder.Services.AddEngine(Engine).AddKeyValueApi()
-            .AddSingleton<IClusterView>(new FixedView()).AddSingleton<IClusterControl>(new ScriptedControl())
-            .AddRedis(
-                new(() => _replica.Cluster.StoreTime.OwnUnixNow, _ => _ => { }), _replica.Messages,
-                new(NullLoggerFactory.Instance));
-        _server = builder.Build();
-        _server.MapKeyValueApi();
+            Port = IPEndPoint.Parse(_address.Http).Port,
+            Listen = listen => listen.UseHttps(certificate),
+            Configure = builder =>
+            {
+                builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(
+                    IPEndPoint.Parse(_address.Redis!), listen => listen.UseHttps(certificate).UseRedis()));
+                builder.Services.AddRedis(
+                    new(() => _replica.Cluster.StoreTime.OwnUnixNow, _ => _ => { }), _replica.Messages,
+                    new(NullLoggerFactory.Instance));
+            },
+        };
         await _server.StartAsync();
     }
 

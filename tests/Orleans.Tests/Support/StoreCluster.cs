@@ -1,9 +1,5 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Api;
 using OrleansKv.Hosting;
@@ -21,10 +17,10 @@ public sealed class StoreCluster : IAsyncLifetime
     public const string Name = "store";
 
     private readonly TempFolder _folder = new();
-    private readonly List<(ReplicaHost Host, WebApplication Api)> _nodes = [];
+    private readonly List<(ReplicaHost Host, ApiServer Api)> _nodes = [];
     private readonly ConcurrentDictionary<string, bool> _endedApplications = [];
 
-    public IEnumerable<string> Addresses => _nodes.Select(node => new Uri(node.Api.Urls.First()).Authority);
+    public IEnumerable<string> Addresses => _nodes.Select(node => node.Api.Address);
 
     /// <summary>What has arrived at any node, oldest first, except for <see cref="IsBackground"/>.</summary>
     public ConcurrentQueue<Request> Requests { get; } = new();
@@ -91,26 +87,23 @@ public sealed class StoreCluster : IAsyncLifetime
         _ => false,
     };
 
-    private async Task<WebApplication> ServeAsync(ReplicaHost host)
+    private async Task<ApiServer> ServeAsync(ReplicaHost host)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Logging.ClearProviders();
-        builder.Services.AddSingleton(NodeEnvironment.NewEngine(host, new())).AddKeyValueApi()
-            .AddSingleton<IClusterView>(new View(host)).AddSingleton<IClusterControl>(new View(host));
-        var app = builder.Build();
-        app.Use(next => context =>
-        {
-            if (IsBackground(context.Request)) return next(context);
-            var (request, headers) = (context.Request, context.Request.Headers);
-            Requests.Enqueue(new(
-                request.Method, Uri.UnescapeDataString(request.Path + request.QueryString),
-                $"{headers["Idempotency-Key"]}", headers.IfMatch.Count + headers.IfNoneMatch.Count > 0));
-            return Fault is { } fault ? fault(context, () => next(context)) : next(context);
-        });
-        app.MapKeyValueApi();
-        await app.StartAsync();
-        return app;
+        var view = new View(host);
+        var engine = NodeEnvironment.NewEngine(host, new());
+        var server = new ApiServer(engine) { View = view, Control = view, Intercept = AnswerAsync };
+        await server.StartAsync();
+        return server;
+    }
+
+    private Task AnswerAsync(HttpContext context, Func<Task> next)
+    {
+        if (IsBackground(context.Request)) return next();
+        var (request, headers) = (context.Request, context.Request.Headers);
+        Requests.Enqueue(new(
+            request.Method, Uri.UnescapeDataString(request.Path + request.QueryString),
+            $"{headers["Idempotency-Key"]}", headers.IfMatch.Count + headers.IfNoneMatch.Count > 0));
+        return Fault is { } fault ? fault(context, next) : next();
     }
 
     public sealed record Request(string Method, string Target, string Id, bool IsConditional);

@@ -40,14 +40,26 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
 
     public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
     {
+        if (BeforeChange?.Invoke(key) is { } scripted) return new(scripted);
         lock (_lock)
         {
             var timed = change.WithExpiryFrom(clock.GetUtcNow().ToUnixTimeMilliseconds());
-            var batch = Batch.Apply(Current(key), [new Proposal(timed, long.MaxValue)]);
+            var before = Current(key);
+            var batch = Batch.Apply(before, [new Proposal(timed, long.MaxValue)]);
             _entries[key] = batch.Entry;
+            if (batch.Entry.Revision != before.Revision)
+                Changed?.Invoke(key, batch.Entry.Revision, Read(key, Consistency.Linearizable));
             return new(batch.Items[0].Result);
         }
     }
+
+    /// <summary>Sees the key of each change, and may return its result instead of carrying it out.</summary>
+    public Func<Key, WriteResult?>? BeforeChange { get; set; }
+
+    /// <summary>
+    /// Reports each revision that <see cref="ChangeAsync"/> makes, in order. The entry is null after a delete.
+    /// </summary>
+    public event Action<Key, long, ReadResult.Found?>? Changed;
 
     /// <summary>Decides on a copy of the entries, and again if one of them has changed meanwhile.</summary>
     public async ValueTask<WriteResult> TransactAsync(TransactionPlan given)

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Backups;
 using OrleansKv.Engine;
 
@@ -12,10 +11,6 @@ public static class TestEngine
         ISystemStore? system = null, NodeLog? log = null, IHistoryStore? histories = null) => new(
         new Adapter(store, histories), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()),
         limits ?? new(), time, system, log?.CreateLogger(AuditLog.Category));
-
-    /// <summary>The container disposes it.</summary>
-    public static IServiceCollection AddEngine(this IServiceCollection services, StoreEngine engine) =>
-        services.AddSingleton(_ => engine);
 
     private sealed class Adapter(IKeyValueStore store, IHistoryStore? histories) : INodeStore
     {

@@ -1,24 +1,31 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Cli.Tests.Support;
 
-/// <summary>A node as its clients see it, with faults that the test chooses.</summary>
-internal sealed class FakeServer : IAsyncDisposable
+/// <summary>One server of an <see cref="ApiCluster"/>: the real API, behind faults that the test chooses.</summary>
+internal sealed class ScriptedServer : IAsyncDisposable, IClusterView
 {
-    private readonly WebApplication _app;
-    private readonly FakeApi _api;
+    private readonly ApiCluster _cluster;
+    private readonly ApiServer _api;
 
-    private FakeServer(string name, WebApplication app, FakeApi api) => (Name, _app, _api) = (name, app, api);
+    public ScriptedServer(string name, ApiCluster cluster, Engine.StoreEngine engine)
+    {
+        Name = name;
+        _cluster = cluster;
+        _api = new(engine)
+        {
+            View = this,
+            Control = cluster,
+            Port = FreePorts.Next(),
+            Intercept = (context, next) => cluster.InterceptAsync(context, () => AnswerAsync(context, next)),
+        };
+    }
 
     public string Name { get; }
 
-    public string Address => _app.Urls.Single();
+    public string Address => $"http://{_api.Address}";
 
     public Server Server => new(Name, Address);
 
@@ -26,30 +33,22 @@ internal sealed class FakeServer : IAsyncDisposable
     public ConcurrentQueue<Seen> Requests { get; } = new();
 
     /// <summary>The reason it gives for not being ready; null: it is ready.</summary>
-    public string? Problem
+    public string? Problem { get; set; }
+
+    public ClusterStatus Status => new(
+        Name, "up", Problem is null, Problem, _cluster.ClusterId, 1, _cluster.Store.Epoch,
+        _cluster.Listed ?? [new(Name, "self", true, null, null, true, 5, 4096, 0)], Verification: _cluster.Verification)
     {
-        get => _api.Problem;
-        set => _api.Problem = value;
-    }
+        FeatureLevel = 5,
+    };
 
     /// <summary>Whether it leaves every request unanswered, even one for its status.</summary>
     public bool Hangs { get; set; }
 
-    /// <summary>Answers instead of the store when it returns true.</summary>
+    /// <summary>Sees all requests but those for status and health. Returns true if it has answered.</summary>
     public Func<HttpContext, Task<bool>> Fault { get; set; } = _ => Task.FromResult(false);
 
-    public static async Task<FakeServer> StartAsync(
-        string name = "A", FakeStore? store = null, string? address = null)
-    {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls(address ?? $"http://{FreePorts.NextAddress()}");
-        var app = builder.Build();
-        var server = new FakeServer(name, app, new(name, store ?? new()));
-        app.Run(server.AnswerAsync);
-        await app.StartAsync();
-        return server;
-    }
+    public Task StartAsync() => _api.StartAsync();
 
     /// <summary>A fault for the first requests of keys, up to this number.</summary>
     public void FailFirst(int count, Func<HttpContext, Task> fault)
@@ -63,20 +62,12 @@ internal sealed class FakeServer : IAsyncDisposable
         };
     }
 
-    /// <summary>Connections are refused from now on.</summary>
-    /// <param name="cutsRequests">False: it waits for those that are open, such as watches.</param>
-    public async Task GoDownAsync(bool cutsRequests = false)
-    {
-        var address = new Uri(Address);
-        await _app.StopAsync(new CancellationToken(cutsRequests));
-        await FreePorts.ClosedAsync(address.Port);
-    }
+    /// <inheritdoc cref="ApiServer.GoDownAsync"/>
+    public Task GoDownAsync(bool cutsRequests = false) => _api.GoDownAsync(cutsRequests);
 
-    public ValueTask DisposeAsync() => _app.DisposeAsync();
+    public ValueTask DisposeAsync() => _api.DisposeAsync();
 
-    public Task WaitForShutdownAsync() => _app.WaitForShutdownAsync();
-
-    private async Task AnswerAsync(HttpContext context)
+    private async Task AnswerAsync(HttpContext context, Func<Task> next)
     {
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         var isKey = !target.StartsWith("/_/cluster", StringComparison.Ordinal)
@@ -87,7 +78,7 @@ internal sealed class FakeServer : IAsyncDisposable
             if (await Fault(context)) return;
         }
         if (Hangs) await new TaskCompletionSource().Task.WaitAsync(context.RequestAborted);
-        await _api.AnswerAsync(context, target);
+        await next();
     }
 }
 
