@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>--application, and what backups do with the keys of applications (docs/backup.md).</summary>
 public class ApplicationCommands

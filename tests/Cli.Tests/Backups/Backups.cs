@@ -5,7 +5,7 @@ using OrleansKv.Backups;
 using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>docs/backup.md: what 'kv backup' writes.</summary>
 public class Backups

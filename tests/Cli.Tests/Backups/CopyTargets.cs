@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.IO.Compression;
+using OrleansKv.Cli.Tests.Shell;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>docs/backup.md: where a copy can be written to, and read from, besides an ordinary file.</summary>
 public class CopyTargets

@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Tests.Support;
 using Xunit.Abstractions;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>docs/backup.md, Some of the keys.</summary>
 public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime

@@ -5,7 +5,7 @@ using OrleansKv.Cli.Backups;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>docs/backup.md: what 'kv restore' does.</summary>
 public class Restores

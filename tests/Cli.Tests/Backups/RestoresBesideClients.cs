@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Backups;
 
 /// <summary>A restore or an import loses nothing that clients write, and moves no sequence backward.</summary>
 public sealed class RestoresBesideClients : IAsyncLifetime

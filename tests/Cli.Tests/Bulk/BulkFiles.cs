@@ -4,7 +4,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>docs/cli.md, Import and export: a file is read however its entries are laid out, and saved.</summary>
 public class BulkFiles

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>docs/cli.md, Import and export: a line is imported exactly, or refused with the reason.</summary>
 public class BulkFormats

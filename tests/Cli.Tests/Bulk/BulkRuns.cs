@@ -4,7 +4,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 public class BulkRuns
 {

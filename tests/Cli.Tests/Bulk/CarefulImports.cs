@@ -2,7 +2,7 @@ using System.Text;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>An import into a store that is in use: docs/cli.md, Import and export.</summary>
 public sealed class CarefulImports : IAsyncLifetime

@@ -4,7 +4,7 @@ using System.Text;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>An export turns the binary records of a listing into JSON lines.</summary>
 public class Exports

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>docs/cli.md, Files from other programs.</summary>
 public class ForeignFormats

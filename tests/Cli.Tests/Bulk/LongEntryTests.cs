@@ -3,7 +3,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>docs/cli.md, Import and export: an entry that is too long to be parsed.</summary>
 public class LongEntryTests

@@ -2,7 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>Whatever the store accepts is exported and imported with the same bytes, type and expiry.</summary>
 public class RoundTrips

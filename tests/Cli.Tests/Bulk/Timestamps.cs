@@ -3,7 +3,7 @@ using System.Text;
 using OrleansKv.Cli.Store;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Bulk;
 
 /// <summary>docs/cli.md, Import and export: "expiresAt" as other programs write times.</summary>
 public class Timestamps

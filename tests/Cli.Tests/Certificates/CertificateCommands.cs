@@ -3,7 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Certificates;
 
 /// <summary>kv certs, and who accepts whose certificates.</summary>
 /// <remarks>docs/installing.md, Securing a cluster.</remarks>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Certificates;
 
 /// <summary>A folder of certificates that kv has not made, or in which files are missing or damaged.</summary>
 /// <remarks>docs/certificates.md, Your own CA.</remarks>

@@ -5,7 +5,7 @@ using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Engine;
 using OrleansKv.TestKit.Memory;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Certificates;
 
 /// <summary>The CA and the token change under kv and the .NET client. Each request opens a new connection.</summary>
 /// <remarks>docs/certificates.md.</remarks>

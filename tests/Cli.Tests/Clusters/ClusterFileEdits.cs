@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Cli.Clusters;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <summary>What 'kv up --nodes' and 'kv node' write into the cluster file of a home.</summary>
 public sealed class ClusterFileEdits : IDisposable

@@ -3,7 +3,7 @@ using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 using System.Text;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <summary>The folder of a local cluster can have any path, and be moved and copied.</summary>
 public sealed class Homes : IDisposable

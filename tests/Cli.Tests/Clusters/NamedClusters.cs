@@ -2,7 +2,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <summary>docs/cli.md, Clusters elsewhere.</summary>
 public sealed class NamedClusters : IAsyncLifetime

@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <summary>Nodes are called by their letters or by their hosts.</summary>
 /// <remarks>docs/cli.md, Clusters elsewhere.</remarks>

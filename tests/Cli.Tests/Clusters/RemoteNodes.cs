@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <summary>Commands for a cluster whose nodes are on other machines, given its cluster file.</summary>
 public sealed class RemoteNodes : IDisposable

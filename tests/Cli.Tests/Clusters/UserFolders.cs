@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Clusters;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Clusters;
 
 /// <remarks>https://specifications.freedesktop.org/basedir: relative paths are ignored.</remarks>
 public sealed class UserFolders

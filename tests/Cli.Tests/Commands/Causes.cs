@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>When a command does not do what its user expects, the answer names the cause.</summary>
 public sealed class Causes : IAsyncLifetime

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>What the help and docs/cli.md show is what happens.</summary>
 public partial class Documentation

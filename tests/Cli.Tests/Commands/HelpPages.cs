@@ -2,7 +2,7 @@ using System.CommandLine;
 using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>--help of every command.</summary>
 public class HelpPages

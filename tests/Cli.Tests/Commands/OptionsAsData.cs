@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>docs/cli.md, Keys and values: an option is never taken for a key, a prefix or a file.</summary>
 public sealed class OptionsAsData : IAsyncLifetime

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>Every rejection says what to do instead, on the command line and at the prompt.</summary>
 public class Refusals

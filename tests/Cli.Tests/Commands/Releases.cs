@@ -3,7 +3,7 @@ using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>Scripts keep working: nothing that was released is removed.</summary>
 public sealed class Releases

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>The script of 'kv completion bash', in a real bash.</summary>
 [Tier(2)]

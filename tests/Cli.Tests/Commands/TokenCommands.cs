@@ -2,7 +2,7 @@ using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Commands;
 
 /// <summary>kv token, and where commands find their credentials.</summary>
 public sealed class TokenCommands : IDisposable

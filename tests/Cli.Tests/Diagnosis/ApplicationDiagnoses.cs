@@ -2,7 +2,7 @@ using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Cli.Diagnosis;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Diagnosis;
 
 /// <summary>What 'kv doctor' finds in the keys of an Orleans application.</summary>
 public class ApplicationDiagnoses

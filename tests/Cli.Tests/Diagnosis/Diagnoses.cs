@@ -5,7 +5,7 @@ using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.Client.Retrying;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Diagnosis;
 
 /// <summary>docs/troubleshooting.md.</summary>
 public class Diagnoses

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Diagnosis;
 
 /// <summary>docs/cli.md: 'verify' shows what was found, and its exit code says whether something is left.</summary>
 public sealed class Verifications

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Editing;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Editing;
 
 /// <summary>A bar is the cursor.</summary>
 public sealed class Completions : IDisposable

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Editing;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Editing;
 
 public class Editing
 {

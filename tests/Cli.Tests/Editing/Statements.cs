@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Editing;
 
 /// <summary>docs/cli.md, The prompt: commands over several lines, and what is pasted.</summary>
 public class Statements

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 /// <summary>docs/proxy.md, What the clients do.</summary>
 public class ProxyTests

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 using static OrleansKv.Cli.Tests.Support.Replies;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 public class Retries
 {

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 /// <summary>Codes tell why a node sent no status, however its message is worded.</summary>
 public sealed class Silences

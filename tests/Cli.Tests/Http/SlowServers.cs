@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 /// <summary>docs/cli.md, Which server answers.</summary>
 public class SlowServers

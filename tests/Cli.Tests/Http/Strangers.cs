@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 /// <summary>At the address of a node there may be a proxy, a sign-in page or another program.</summary>
 public class Strangers

@@ -1,7 +1,7 @@
 using System.Globalization;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Http;
 
 /// <summary>The clock of the machine on which kv runs decides nothing about expiry.</summary>
 /// <remarks>docs/troubleshooting.md, Clocks.</remarks>

@@ -4,7 +4,7 @@ using OrleansKv.Api;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 /// <summary>A node that converts its store is not down. UpgradeTests has real ones.</summary>
 public sealed class Conversions

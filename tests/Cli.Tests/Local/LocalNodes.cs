@@ -7,7 +7,7 @@ using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 /// <summary>Starts and stops real processes, with this assembly as the node program.</summary>
 public sealed class LocalNodes : IAsyncLifetime

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Local;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 public sealed class NodeLogs : IDisposable
 {

@@ -3,7 +3,7 @@ using OrleansKv.Cli.Clusters;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.TestKit.Processes;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 /// <summary>What nodes have of the process and the terminal that started them.</summary>
 /// <remarks>docs/cli.md, Nodes on this machine.</remarks>

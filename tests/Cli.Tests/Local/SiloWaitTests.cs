@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Local;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 /// <summary>How long 'kv up' waits for the silos, and what it says about those that do not come.</summary>
 public sealed class SiloWaitTests

@@ -4,7 +4,7 @@ using System.Text.Json;
 using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Local;
 
 /// <summary>docs/cli.md, Nodes on this machine: status, of nodes here and anywhere.</summary>
 public class Statuses

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Locks;
 
 /// <summary>kv lock, elect and locks without a command to run; Process.Tests has the others.</summary>
 public class LockUsage

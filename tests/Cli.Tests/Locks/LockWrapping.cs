@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using OrleansKv.Cli.Tests.Shell;
 using OrleansKv.Cli.Tests.Support;
 using OrleansKv.TestKit.Processes;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Locks;
 
 /// <summary>A command under kv lock sees what it sees under env. docs/locks.md, Command line.</summary>
 [Tier(2)]

@@ -5,7 +5,7 @@ using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Nodes;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Nodes;
 
 /// <summary>What 'kv node' says about five voters that accept a change and never end it.</summary>
 public sealed class NodeChanges : IAsyncLifetime

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Prompt;
 
 /// <summary>A command of Redis, etcd or a shell is answered with the corresponding one here.</summary>
 public class ForeignWords

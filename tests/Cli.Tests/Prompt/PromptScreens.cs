@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Prompt;
 
 /// <summary>The prompt in a real terminal of 80 columns.</summary>
 public class PromptScreens

@@ -4,7 +4,7 @@ using OrleansKv.Cli.Prompt;
 using OrleansKv.Cli.Store;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Prompt;
 
 public class Prompts
 {

@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Prompt;
 
 /// <summary>Scripts for the prompt, as people write and save them. docs/cli.md, Scripts.</summary>
 public class Scripts

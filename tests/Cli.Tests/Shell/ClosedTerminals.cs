@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Shell;
 
 /// <summary>Whatever waits for a key ends when its terminal is closed, as when an SSH connection breaks.</summary>
 public class ClosedTerminals

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Shell;
 
 /// <summary>No key or value can send a control sequence to a terminal.</summary>
 public class ControlCharacters

@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Shell;
 
 /// <summary>Bytes that are not UTF-8 never become another key or value.</summary>
 public class NotUtf8

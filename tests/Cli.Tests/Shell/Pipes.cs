@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Shell;
 
 /// <summary>The command as a process in a pipe.</summary>
 [Tier(2)]

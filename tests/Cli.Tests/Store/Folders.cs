@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>docs/folders.md, with kv and the .NET client.</summary>
 public sealed class Folders : IAsyncLifetime

@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Store;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 public sealed class LineDiffTests
 {

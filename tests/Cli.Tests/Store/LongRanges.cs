@@ -1,6 +1,6 @@
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>Ranges whose keys take the most room in a URL.</summary>
 public sealed class LongRanges

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 public class OneShot
 {

@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>Every <see cref="OperationCase"/> through kv.</summary>
 public sealed class OperationTests

@@ -1,7 +1,8 @@
 using System.Text.Json;
+using OrleansKv.Cli.Tests.Shell;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>take and getdel lose nothing silently.</summary>
 public class Removals

@@ -1,7 +1,7 @@
 using OrleansKv.Cli.Store;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>What 'history' and 'revert' decide by themselves. Engine.Tests runs them against a real replica.</summary>
 public sealed class Reverts

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>The command line passes on exactly what a node stores: docs/http.md, Writing.</summary>
 public class StoredJson

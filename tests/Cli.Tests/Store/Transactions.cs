@@ -2,7 +2,7 @@ using System.Text;
 using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 /// <summary>docs/transactions.md, With kv.</summary>
 public sealed class Transactions : IAsyncLifetime

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Cli.Tests.Support;
 
-namespace OrleansKv.Cli.Tests;
+namespace OrleansKv.Cli.Tests.Store;
 
 public class Watches
 {
