@@ -92,7 +92,7 @@ public sealed class ReplicaHost : IAsyncDisposable
         _voters.Switched += OnSwitched;
         _background = new(
             options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, Loops, log,
-            machine, _stop.Token);
+            machine.SampleSaturation, _stop.Token);
         _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
         _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
         Arrival = new(Cluster);

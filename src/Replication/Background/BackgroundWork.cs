@@ -39,7 +39,7 @@ internal sealed class BackgroundWork
     public BackgroundWork(
         ReplicaOptions options, Replica replica, Voters voters, PeerLinks links, ClusterContext cluster,
         NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, LoopRunner loops,
-        ILogger log, INodeEnvironment machine, CancellationToken stop)
+        ILogger log, Func<bool> sampleSaturation, CancellationToken stop)
     {
         _replica = replica;
         _voters = voters;
@@ -51,7 +51,7 @@ internal sealed class BackgroundWork
         Clocks = new(cluster.Self, cluster.StoreTime, log);
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
-        SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, machine.SampleSaturation, log);
+        SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, sampleSaturation, log);
         _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         Levels = new(links, cluster, voters, log);

@@ -66,7 +66,7 @@ internal sealed class DelayJudge(long minimum)
     /// The delay within which a majority stays; null if too few nodes are left to tell.
     /// </param>
     /// <param name="explained">The part of the delay that the load explains.</param>
-    /// <param name="isSaturated">Whether the judging node had little processor time to spare.</param>
+    /// <param name="isSaturated">Whether the judging node is saturated, or the judged one is swamped.</param>
     public void Add(long? delay, long? ofMajority, long explained = 0, bool isSaturated = false)
     {
         _healthyFor++;

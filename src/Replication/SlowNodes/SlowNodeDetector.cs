@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.SlowNodes;
 /// the <see cref="SlowVerdict"/> current (rule R157). All its times are fractions of <c>timing.suspicion</c>.
 /// </summary>
 /// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
-/// <param name="sampleSaturation">See <see cref="INodeEnvironment.SampleSaturation"/>.</param>
+/// <param name="sampleSaturation">Whether this node has had little processor time to spare since the last call.</param>
 internal sealed class SlowNodeDetector(
     ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling,
     Func<bool> sampleSaturation, ILogger log)
@@ -47,6 +47,12 @@ internal sealed class SlowNodeDetector(
     /// </summary>
     private const int ScanHangsAfter = 20;
 
+    /// <summary>
+    /// How many open requests to the peers show a flood of calls, and for how many sampling intervals they count.
+    /// </summary>
+    private const int Backlog = 192;
+    private const int BacklogMemory = 10;
+
     /// <summary>The lock for the judges and the verdict.</summary>
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, DelayJudge> _answers = [];
@@ -59,6 +65,7 @@ internal sealed class SlowNodeDetector(
 
     /// <summary>The microseconds of delay that large values explain in this interval.</summary>
     private long _explained;
+    private long _sinceBacklog = BacklogMemory;
 
     /// <summary>The speed measurements that this node sends to its peers.</summary>
     public SpeedReport Report => _report with { LacksMajority = cluster.Replicas.LacksMajority };
@@ -123,9 +130,12 @@ internal sealed class SlowNodeDetector(
         var stuck = replica.Rows.Reads.LongestRunning;
         if (replica.Scans.LongestRunning is var scan && scan >= ScanHangsAfter * Interval) stuck = scan;
         var read = stuck >= Interval ? stuck : replica.Rows.Durations.TakeMedian();
+        var isSaturated = sampleSaturation();
+        _sinceBacklog = isSaturated && links.All.Sum(link => link.Pending) >= Backlog ? 0 : _sinceBacklog + 1;
         _report = new()
         {
-            LatePeers = SampleAnswers(),
+            IsSwamped = isSaturated && _sinceBacklog < BacklogMemory,
+            LatePeers = SampleAnswers(isSaturated),
             Reads = SampleDisk(_reads, read, report => report.Reads),
             Commits = SampleDisk(_commits, commits.Durations.TakeMedian(), report => report.Commits),
             Recovering = FindRecovering(),
@@ -140,7 +150,7 @@ internal sealed class SlowNodeDetector(
     }
 
     /// <returns>The peers that answer late.</returns>
-    private NodeSet SampleAnswers()
+    private NodeSet SampleAnswers(bool isSaturated)
     {
         var delays = new Dictionary<NodeId, long> { [cluster.Self] = 0 };
         foreach (var link in links.All)
@@ -150,11 +160,12 @@ internal sealed class SlowNodeDetector(
             if (link.IsVoting && !link.IsFilling && !isFilling()) delays[link.Node] = (long)delay.TotalMicroseconds;
             if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * cluster.Timing.Suspicion);
         }
-        var isSaturated = sampleSaturation();
+        var swamped = NodeSet.Of(VotingPeers.Where(link => link.Speed is { IsSwamped: true })
+            .Select(link => link.Node));
         foreach (var (peer, judge) in _answers)
             judge.Add(
                 delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer), _explained,
-                isSaturated);
+                isSaturated || swamped.Contains(peer));
         return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
     }
 

@@ -153,6 +153,10 @@ public sealed class GoldenTests
             }),
             "02" + StatusHex[..^2] + "11" + "08000000" + "00000000" + "0701" + "0900" + "00"
         },
+        {
+            new PeerReply.Pong(Status with { Speed = new() { Recovering = new(4), IsSwamped = true } }),
+            "02" + StatusHex[..^2] + "11" + "00000000" + "05000000" + "0000" + "0000" + "00"
+        },
         { new PeerReply.Census(3, null), "2C" + "03" + "00" },
         {
             new PeerReply.Census(3, new(2, 1, new(4, 5), 0)),

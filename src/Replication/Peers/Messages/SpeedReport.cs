@@ -25,6 +25,9 @@ internal sealed record SpeedReport
 
     /// <summary>Whether this node reaches too few voters to complete an operation.</summary>
     public bool LacksMajority { get; init; }
+
+    /// <summary>Whether this node is saturated by a flood of calls, which explains why it answers late.</summary>
+    public bool IsSwamped { get; init; }
 }
 
 /// <summary>The speed of one kind of disk operation.</summary>

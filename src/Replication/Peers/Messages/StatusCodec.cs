@@ -14,6 +14,12 @@ internal static class StatusCodec
     /// <summary>The bit in a status's flags that says that a <see cref="SpeedReport"/> follows.</summary>
     private const int WithSpeed = 16;
 
+    /// <summary>
+    /// The bit for <see cref="SpeedReport.IsSwamped"/> in the set of recovering nodes. No node has the number 0, so
+    /// release 0.8 ignores it.
+    /// </summary>
+    private const uint Swamped = 1;
+
     public static void Write(ByteWriter to, PeerStatus status)
     {
         to.Flag(status.HasVote);
@@ -56,7 +62,7 @@ internal static class StatusCodec
     private static void Write(ByteWriter to, SpeedReport speed)
     {
         to.UInt32(speed.LatePeers.Bits);
-        to.UInt32(speed.Recovering.Bits);
+        to.UInt32(speed.Recovering.Bits | (speed.IsSwamped ? Swamped : 0));
         to.Number(speed.Reads.Microseconds);
         to.Flag(speed.Reads.IsSlow);
         to.Number(speed.Commits.Microseconds);
@@ -64,12 +70,18 @@ internal static class StatusCodec
         to.Flag(speed.LacksMajority);
     }
 
-    private static SpeedReport ReadSpeed(ref ByteReader from) => new()
+    private static SpeedReport ReadSpeed(ref ByteReader from)
     {
-        LatePeers = new(from.UInt32()),
-        Recovering = new(from.UInt32()),
-        Reads = new(from.Number(), from.Flag()),
-        Commits = new(from.Number(), from.Flag()),
-        LacksMajority = from.Flag(),
-    };
+        var late = from.UInt32();
+        var recovering = from.UInt32();
+        return new()
+        {
+            LatePeers = new(late),
+            Recovering = new(recovering & ~Swamped),
+            IsSwamped = (recovering & Swamped) != 0,
+            Reads = new(from.Number(), from.Flag()),
+            Commits = new(from.Number(), from.Flag()),
+            LacksMajority = from.Flag(),
+        };
+    }
 }
