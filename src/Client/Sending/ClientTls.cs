@@ -9,6 +9,13 @@ namespace OrleansKv.Client;
 /// <exception cref="IOException">The file cannot be read, or has no certificate.</exception>
 internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
 {
+    /// <summary>
+    /// The most handshakes with one node at a time. A burst would otherwise begin hundreds, which all miss their time
+    /// limit and are begun again. Meanwhile its calls use the connections that become free.
+    /// </summary>
+    public const int MaxHandshakes = 4;
+
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _handshakes = new();
     private readonly ReloadedFile<X509Certificate2Collection> _authorities = access.Authorities?.Value ?? Read(caFile);
 
     /// <summary>The last certificate problem logged for each node, so that retries do not flood the log.</summary>
@@ -21,9 +28,30 @@ internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
     /// <exception cref="AuthenticationException">The node's certificate was refused; the message says why.</exception>
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext target, CancellationToken cancellation)
     {
-        var address = target.InitialRequestMessage.RequestUri!;
+        var request = target.InitialRequestMessage;
+        var address = request.RequestUri!;
+        if (address.Scheme != Uri.UriSchemeHttps)
+            return await dialer.OpenAsync(target, cancellation).ConfigureAwait(false);
+
+        // A watch keeps its connection, so none would become free for the calls behind a thousand of them.
+        if (request.Headers.NonValidated.TryGetValues("Accept", out var accept) && $"{accept}" == "text/event-stream")
+            return await OpenSecureAsync(target, address, cancellation).ConfigureAwait(false);
+        var turns = _handshakes.GetOrAdd(address.Authority, _ => new(MaxHandshakes));
+        await turns.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return await OpenSecureAsync(target, address, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            turns.Release();
+        }
+    }
+
+    private async Task<Stream> OpenSecureAsync(
+        SocketsHttpConnectionContext target, Uri address, CancellationToken cancellation)
+    {
         var connection = await dialer.OpenAsync(target, cancellation).ConfigureAwait(false);
-        if (address.Scheme != Uri.UriSchemeHttps) return connection;
         try
         {
             return await TlsConnection.SecureAsync(connection, target, OptionsFor(address), cancellation)

@@ -58,6 +58,8 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
         {
             // A node that answers other calls is only busy. Sending this call elsewhere would double its work.
             if (probes!.Health.WasHeardLately(server)) return false;
+            // Each probe would need a connection of its own, and make the crowd later still.
+            if (attempts.Time == RealClock.Time && StartTurns.OfProcess.Explains(overdue)) return false;
             if (isLost?.Invoke(server) == true) return true;
             if (CurrentServers() is not [_, _, ..] all || !probes.IsLost(server, all, overdue)) return false;
             // A failed connection proves that a change was not sent. An abandoned change counts as possibly applied,

@@ -21,6 +21,8 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
     /// <summary>A call that takes longer has waited for its node, and says nothing about this process.</summary>
     private static readonly TimeSpan LongestUsual = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan LongestTurn = 3 * LongestUsual;
+
     /// <summary>The longest wait for a turn. A deadline may be too long for a timer.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
@@ -34,6 +36,12 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
 
     /// <summary>How long calls have lately taken.</summary>
     private TimeSpan _usual;
+
+    private volatile Load? _load;
+
+    /// <summary>Whether starting clients keep this process so busy that an answer may be this late.</summary>
+    public bool Explains(TimeSpan overdue) =>
+        overdue < 2 * LongestUsual && _ordinary.CurrentCount == 0 && IsProcessBusy();
 
     /// <summary>Runs background work, unless all turns are taken.</summary>
     public void RunIfFree(Func<Task> work)
@@ -76,10 +84,30 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
     private async Task HoldAsync(SemaphoreSlim turns, Task work)
     {
         var start = time.GetTimestamp();
-        do await Task.WhenAny(work, Task.Delay(Step, time)).ConfigureAwait(false);
-        while (!work.IsCompleted && time.GetElapsedTime(start) < 3 * _usual);
+        while (await Task.WhenAny(work, Task.Delay(Step, time)).ConfigureAwait(false) != work)
+        {
+            // In a busy process, the call more likely waits for a processor, and another would only slow it down.
+            var held = time.GetElapsedTime(start);
+            if (held >= 3 * _usual && (held >= LongestTurn || !IsProcessBusy())) break;
+        }
         turns.Release();
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (time.GetElapsedTime(start) is var took && took < LongestUsual) _usual += (took - _usual) / 8;
     }
+
+    /// <summary>Whether this process has lately used more than a quarter of a processor.</summary>
+    private bool IsProcessBusy()
+    {
+        var last = _load;
+        var passed = last is null ? TimeSpan.MaxValue : time.GetElapsedTime(last.At);
+        if (last is not null && passed < 2 * Step) return last.IsBusy;
+        var used = Environment.CpuUsage.TotalTime;
+
+        // An old sample says nothing about now, so the turn lasts until the next one.
+        var isBusy = last is null || passed > LongestTurn || used - last.Used > passed / 4;
+        _load = new(time.GetTimestamp(), used, isBusy);
+        return isBusy;
+    }
+
+    private sealed record Load(long At, TimeSpan Used, bool IsBusy);
 }

@@ -45,11 +45,18 @@ public static class NodeTls
     public static void UseTlsForClients(this ListenOptions listen, ClusterCertificates certificates)
     {
         listen.Protocols = HttpProtocols.Http1; // the limits of connections and requests are those without TLS
-        listen.UseHttps(Callback(certificates, (connection, owner) =>
+        var tls = Callback(certificates, (connection, owner) =>
         {
             if (owner is not null) connection.Features.Set(owner);
             return true;
-        }));
+        });
+        var answerHello = tls.OnConnection;
+        tls.OnConnection = async handshake =>
+        {
+            await HandshakeTurns.WaitAsync(handshake.Connection.ConnectionClosed, handshake.CancellationToken);
+            return await answerHello(handshake);
+        };
+        listen.UseHttps(tls);
     }
 
     private static TlsHandshakeCallbackOptions Callback(
