@@ -26,7 +26,8 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
         if ((file is null && found?.Origin is null) || (found is not null && found.Identity.Node != node)) return;
         if (found is { IsUnused: false })
         {
-            if (file is not null) Log.NotRestored(log, node, file, "its data folder already belongs to a cluster");
+            if (file is not null)
+                Log.NotRestored(log, node, file, "its data folder already belongs to a cluster, or is damaged");
             return;
         }
         var disk = found?.Identity ?? StoreIdentity.New(Guid.Empty, node, Guid.Empty);

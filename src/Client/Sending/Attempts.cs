@@ -35,6 +35,9 @@ internal sealed class Attempts : IDisposable
     /// <summary>The requests for which a new connection was started, and has not been established.</summary>
     private readonly ConditionalWeakTable<HttpRequestMessage, object?> _connecting = [];
 
+    /// <summary>When the last TLS connection to each host and port was established.</summary>
+    private readonly ConcurrentDictionary<string, long> _securedAt = new();
+
     /// <param name="handler">Null: a handler of its own, disposed with this object.</param>
     /// <param name="access">Null: no credentials. Its certificates are used only without a handler.</param>
     /// <exception cref="IOException">The file of the CA cannot be used.</exception>
@@ -146,9 +149,12 @@ internal sealed class Attempts : IDisposable
                 ? new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s")
                 : linked.IsCancellationRequested
                 ? new Attempt<KvReply>.Lost(GivenUp)
-                : FailureOf(e, isRedirected: message.RequestUri != address));
+                : FailureOf(e, address!, isRedirected: message.RequestUri != address));
         }
     }
+
+    private bool HasLatelyConnected(Uri address) =>
+        _securedAt.TryGetValue(address.Authority, out var at) && _time.GetElapsedTime(at) < ConnectTimeout / 2;
 
     private async Task<bool> IsNodeAsync(
         Server server, KvRequest question, TimeSpan maxWait, CancellationToken cancellation) =>
@@ -218,7 +224,7 @@ internal sealed class Attempts : IDisposable
     /// <param name="isRedirected">
     /// Whether the handler followed a redirect, in which case the original request was sent.
     /// </param>
-    private Attempt<KvReply> FailureOf(Exception e, bool isRedirected) => e switch
+    private Attempt<KvReply> FailureOf(Exception e, Uri address, bool isRedirected) => e switch
     {
         HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } } http
             when _isOwnHandler && NeverSent(http) => new Attempt<KvReply>.Refused(NoConnection),
@@ -228,6 +234,9 @@ internal sealed class Attempts : IDisposable
                 ? FailureCause.ConnectionRefused
                 : FailureCause.Other,
         },
+        // The request has only waited behind other handshakes, so the node is not down.
+        OperationCanceledException { InnerException: TimeoutException } when HasLatelyConnected(address) =>
+            Attempt<KvReply>.NotServed($"{NoConnection}, because too many were being opened", isOverloaded: true),
         // In our own handler this is the connect timeout. In any other, it may be a response timeout.
         OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler =>
             new Attempt<KvReply>.Refused(NoConnection),
@@ -267,6 +276,8 @@ internal sealed class Attempts : IDisposable
             PlaintextStreamFilter = (connection, _) =>
             {
                 _connecting.Remove(connection.InitialRequestMessage);
+                if (connection.InitialRequestMessage.RequestUri is { Scheme: "https" } address)
+                    _securedAt[address.Authority] = _time.GetTimestamp();
                 return ValueTask.FromResult(connection.PlaintextStream);
             },
         };

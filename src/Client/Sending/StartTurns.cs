@@ -95,7 +95,7 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
         if (time.GetElapsedTime(start) is var took && took < LongestUsual) _usual += (took - _usual) / 8;
     }
 
-    /// <summary>Whether this process has lately used more than a quarter of a processor.</summary>
+    /// <summary>Whether this process has lately used more than a third of its processors.</summary>
     private bool IsProcessBusy()
     {
         var last = _load;
@@ -104,7 +104,8 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
         var used = Environment.CpuUsage.TotalTime;
 
         // An old sample says nothing about now, so the turn lasts until the next one.
-        var isBusy = last is null || passed > LongestTurn || used - last.Used > passed / 4;
+        var isBusy = last is null || passed > LongestTurn
+            || used - last.Used > passed * Environment.ProcessorCount / 3;
         _load = new(time.GetTimestamp(), used, isBusy);
         return isBusy;
     }

@@ -226,7 +226,7 @@ public class LockWrapping
     [ProgramFact("setsid")]
     public async Task The_guard_ends_a_descendant_in_another_group_when_the_group_of_kv_is_killed()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), "sleep 4; echo ran; kill -9 -$1; sleep 20; echo unlocked");
         const string Script = "setsid \"$@\" lock job -- sh -c 'timeout 600 sh job $PPID; echo next' 2>/dev/null &";
         Assert.Equal("ran\n", await OutputAsync(cluster, Script));
@@ -235,7 +235,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_command_that_a_broken_pipe_ends_leaves_no_worker_without_the_lock()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = "\"$@\" lock job -- sh -c '(sleep 20; echo unlocked) & kill -PIPE $$'; echo $?";
         Assert.Equal("141\n", await OutputAsync(cluster, Script));
     }
@@ -244,7 +244,7 @@ public class LockWrapping
     [LinuxFact]
     public async Task A_lost_lock_also_ends_a_child_that_is_forked_while_the_job_is_killed()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
             trap '' TERM; "$@" del locks/job/holder >/dev/null
             while [ -p f ]; do (read x <f; echo unlocked) & kill -9 $last && wait $last; last=$!; done
@@ -257,7 +257,7 @@ public class LockWrapping
     [RootFact]
     public async Task A_lost_lock_names_the_processes_that_kv_may_not_end()
     {
-        await using var cluster = await StoreCluster.StartAsync();
+        await using var cluster = await ApiCluster.StartAsync();
         const string Script = """
             mkfifo id
             setpriv --bounding-set -kill --inh-caps -kill "$@" lock job -- \
