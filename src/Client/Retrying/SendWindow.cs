@@ -25,6 +25,12 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// </summary>
     private const int MinAttempts = 4;
 
+    /// <summary>
+    /// The size beyond which the window needs quick answers. Otherwise more places only lengthen the nodes' queues, in
+    /// which a new call cannot go first.
+    /// </summary>
+    private const int AmplePlaces = 1024;
+
     private const int BytesPerPlace = 32 * 1024;
 
     /// <summary>
@@ -148,6 +154,10 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
                 // A few impatient callers must not keep the window of a healthy client small.
                 if (took > Slow) _cautiousUntil = Now + Caution;
                 Shrink(took > Slow ? places : ImpatienceWeight * places);
+            }
+            else if (_size >= AmplePlaces && took > Slow)
+            {
+                if (!isFixed) _size = Math.Max(AmplePlaces, _size - places);
             }
             else if (attempt is Attempt<TReply>.Answered && !_waiting.IsEmpty)
             {

@@ -140,15 +140,15 @@ public sealed class SendWindowTests
         Assert.Equal(256, sizes.Max());
     }
 
-    [Theory, InlineData(4, 256), InlineData(8, SendWindow.MinPlaces)]
-    public void A_constant_delay_keeps_the_window_small_only_if_it_endangers_the_deadline(int seconds, int size)
+    [Theory, InlineData(0.1, 2560), InlineData(1, 1024), InlineData(4, 1024), InlineData(8, SendWindow.MinPlaces)]
+    public void A_constant_delay_keeps_the_window_small_only_if_it_endangers_the_deadline(double seconds, int size)
     {
         // This call never gets a turn, so the window stays in demand.
-        var window = new SendWindow(256, isFixed: false, _time);
+        var window = new SendWindow(2560, isFixed: false, _time);
         while (window.TryEnter(0) > 0) continue;
         _ = window.WaitAsync(0, TimeSpan.FromHours(1), TimeSpan.FromHours(2), isInDoubt: false, default);
         window.Return(Window);
-        for (var trip = 0; trip < 8; trip++)
+        for (var trip = 0; trip < 16; trip++)
         {
             _time.Advance(TimeSpan.FromSeconds(seconds));
             RoundTrip(window, _ => Done, seconds);
