@@ -24,6 +24,9 @@ internal sealed class SlowNodeDetector(
     private const long HarmlessAnswer = 50;
     private const long HarmlessRead = 5;
 
+    /// <summary>The ping delay from which load is no excuse, in thousandths of <c>timing.suspicion</c>.</summary>
+    private const long InexcusableAnswer = 750;
+
     /// <summary>
     /// The longest disk commit that never counts as slow, in thousandths of <c>timing.suspicion</c>. It is high because
     /// an owner does not wait for its own commits; they matter only once its rows are far behind.
@@ -163,9 +166,14 @@ internal sealed class SlowNodeDetector(
         var swamped = NodeSet.Of(VotingPeers.Where(link => link.Speed is { IsSwamped: true })
             .Select(link => link.Node));
         foreach (var (peer, judge) in _answers)
-            judge.Add(
-                delays.TryGetValue(peer, out var delay) ? delay : null, OfMajority(delays, without: peer), _explained,
-                isSaturated || swamped.Contains(peer));
+        {
+            long? delay = delays.TryGetValue(peer, out var known) ? known : null;
+            var usual = OfMajority(delays, without: peer);
+
+            // No load excuses a peer that is about to be suspected. Its keys would move at each loss of contact.
+            if (delay >= InexcusableAnswer * cluster.Timing.Suspicion) judge.Add(delay, usual);
+            else judge.Add(delay, usual, _explained, isSaturated || swamped.Contains(peer));
+        }
         return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
     }
 
