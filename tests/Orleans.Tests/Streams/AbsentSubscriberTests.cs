@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Serialization;
 using Orleans.Streams;
 using OrleansKv.Streaming;
 
@@ -122,6 +123,34 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         Assert.All(inboxes, inbox => Assert.Equal(["1"], inbox.Events.Distinct()));
     }
 
+    [Fact]
+    public async Task A_resent_letter_waits_until_the_reader_of_its_queue_knows_the_class()
+    {
+        Inbox[] inboxes = [.. Enumerable.Range(0, 16).Select(_ => FailingAt("1"))];
+        await StoreLettersAsync(
+            inboxes, silo => silo.Services.Configure<OrleansKvStreamOptions>(Inbox.Provider, o => o.QueueCount = 8));
+        await ResendToUnknownClassAsync(inboxes);
+        await Poll.UntilAsync("all letters wait", async () =>
+            (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/"))
+            .Sum(stored => QueueCheckpoint.Parse(stored.Value!).Lagging?.Length) == inboxes.Length);
+
+        foreach (var inbox in inboxes) inbox.Handle = _ => Task.CompletedTask;
+        await StartSiloAsync(silo => silo.AddOrleansKvStreams(Inbox.Provider));
+        await UntilAllQueuesAreDeliveredAsync();
+        Assert.All(inboxes, inbox => Assert.Equal(["1"], inbox.Events.Distinct()));
+    }
+
+    [Fact]
+    public async Task A_resent_letter_whose_class_stays_unknown_is_given_up_with_a_warning()
+    {
+        Inbox[] inboxes = [FailingAt("1")];
+        await StoreLettersAsync(inboxes);
+        Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(100);
+        await ResendToUnknownClassAsync(inboxes);
+        await UntilLoggedAsync("was behind and no longer exists");
+        await UntilAllQueuesAreDeliveredAsync();
+    }
+
     /// <summary>A restore into running silos writes the key of the class before the head of the queue.</summary>
     [Fact]
     public async Task A_key_that_is_restored_into_a_running_silo_keeps_the_restored_events()
@@ -155,6 +184,22 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         await SendAsync(failing, "1");
         await UntilAllQueuesAreDeliveredAsync();
         Agent = _ => { };
+    }
+
+    /// <summary>Resends all letters to streams in use, as would a silo that is the first to know their class.</summary>
+    private async Task ResendToUnknownClassAsync(Inbox[] inboxes)
+    {
+        await RestartAsRemovedAsync();
+        await SendAsync(inboxes, "dropped");
+        await UntilAllQueuesAreDeliveredAsync();
+        var services = Running.Services;
+        var adapter = (StreamAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(Inbox.Provider);
+        var queues = services.GetRequiredKeyedService<StoredQueues>(Inbox.Provider);
+        await foreach (var entry in queues.Store.ListAsync(queues.DeadLetters, default))
+        {
+            var letter = services.GetRequiredService<Serializer>().Deserialize<StoredLetter>(entry.Value!.Bytes.Span)!;
+            await adapter.SendAsync(letter.Batch.Stored with { Recipient = letter.Subscription });
+        }
     }
 
     private async Task RestartAsRemovedAsync()
