@@ -112,6 +112,8 @@ if [[ $filter == "$first_tier" ]]; then
   options+=(-- "RunConfiguration.TestSessionTimeout=$(((minutes + 15) * 60000))")
 else
   options+=(--blame-hang-timeout $((10#$minutes + 15))m --blame-hang-dump-type none)
+  # Each of the three soaks takes the whole time, so none may wait for a processor.
+  [[ $requested != *soak* ]] || options+=(-- xUnit.MaxParallelThreads=3)
 fi
 
 # test_project NAME OPTION...: its output is printed in one piece, because other projects run beside it.

@@ -84,7 +84,7 @@ internal static class RandomHistory
             Created = false,
         },
         2 when o.Outcome == Outcome.Found => o with { Value = (int)dice.Between(1, 6) },
-        2 when o.Kind == Clear => o with { Outcome = Outcome.Settled },
+        2 when o.Outcome == Outcome.Committed => o with { Outcome = Outcome.Settled, Revision = 0 },
         3 => o with { Invoked = o.Invoked + 30, Returned = o.IsOptional ? o.Returned : o.Returned + 40 },
         _ => o,
     };

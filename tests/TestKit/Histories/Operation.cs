@@ -54,6 +54,6 @@ public enum Outcome
     Found,
     Absent,
 
-    /// <summary>A clear without an answer, whose time is over: it took effect before its return, or never.</summary>
+    /// <summary>No answer, but its time is over: it took effect before its return, or never.</summary>
     Settled,
 }

@@ -38,7 +38,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         (OperationKind.Get, Outcome.Found) => Find(o),
         (_, Outcome.ConditionFailed) => Refuse(o),
         (_, Outcome.Committed) => Change(o)?.With(ExpiryAfter(o, latest)),
-        (_, Outcome.Unknown) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
+        (_, Outcome.Unknown or Outcome.Settled) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
         _ => throw new InvalidOperationException($"{o} is no operation."),
     };
 
