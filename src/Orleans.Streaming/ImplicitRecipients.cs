@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
-using OrleansKv.Providers;
 
 namespace OrleansKv.Streaming;
 
@@ -11,9 +10,6 @@ namespace OrleansKv.Streaming;
 /// <param name="classes">The manifest in which the subscribers are looked up.</param>
 internal sealed class ImplicitRecipients(string provider, IClusterManifestProvider classes, IServiceProvider services)
 {
-    /// <summary>The recipients that wait for a cursor, with the timestamp of their last letter.</summary>
-    private readonly Dictionary<(StreamId Stream, Guid Recipient), long> _parkedAt = [];
-
     private IStreamPubSub PubSub =>
         field ??= (IStreamPubSub)OrleansInternals.NewPubSub(classes, StreamPubSubType.ImplicitOnly, services);
 
@@ -26,10 +22,10 @@ internal sealed class ImplicitRecipients(string provider, IClusterManifestProvid
     }
 
     /// <summary>
-    /// Parks the recipients in a new page that have no cursor, so the checkpoint keeps their events until
-    /// <see cref="AttachAsync"/> has given them one. Runs on the agent's scheduler.
+    /// Subscribes the recipients in a new page that have no cursor. Their positions are parked first, so the checkpoint
+    /// keeps the events until they have one. Runs on the agent's scheduler.
     /// </summary>
-    public void Park(Page page, QueueSubscriptions subscriptions)
+    public async Task AttachAsync(Page page, QueueSubscriptions subscriptions)
     {
         foreach (var batch in page.Batches)
         {
@@ -38,29 +34,9 @@ internal sealed class ImplicitRecipients(string provider, IClusterManifestProvid
             if (subscriptions.Find(stream, recipient) is not null || subscriptions.AwaitsLookup(stream)) continue;
             var lag = new Lag(Lag.NameOf(stream), recipient, Place.At(page.From).Sequence, 0);
             subscriptions.Park(stream, lag with { Since = batch.Stored.SentAt });
-            _parkedAt[(stream, recipient)] = RealTime.Clock.GetTimestamp();
-        }
-    }
-
-    /// <summary>
-    /// Subscribes the parked recipients whose class this silo knows. The others keep waiting, since the silo that
-    /// resent a letter may have learned of the class sooner. Runs on the agent's scheduler.
-    /// </summary>
-    /// <param name="patience">How long an unknown recipient may keep the queue from being trimmed.</param>
-    public async Task AttachAsync(QueueSubscriptions subscriptions, TimeSpan patience)
-    {
-        if (_parkedAt.Count == 0) return;
-        foreach (var ((stream, recipient), since) in _parkedAt.ToArray())
-        {
+            var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
             if (await FindAsync(stream, recipient) is { } found)
-            {
-                var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
-                if (subscriptions.Find(stream, recipient) is null)
-                    await OrleansInternals.AddSubscriberAsync(agent, found);
-            }
-            else if (RealTime.Clock.GetElapsedTime(since) < patience) continue;
-            else subscriptions.GiveUp(stream, recipient);
-            _parkedAt.Remove((stream, recipient));
+                await OrleansInternals.AddSubscriberAsync(agent, found);
         }
     }
 }

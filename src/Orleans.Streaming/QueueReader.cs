@@ -117,7 +117,6 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
                 await _signal.Reader.ReadAsync(cancellationToken);
             await Classes.RefreshAsync(cancellationToken);
             if (!await FindHeadAsync(cancellationToken)) return found;
-            await Recipients.AttachAsync(Cache.Subscriptions, Rules.GiveUp);
             if (Cache.Wanted() is var (from, to))
                 Cache.Restore(await Store.ReadAsync(from, to, looksAhead: false, cancellationToken));
             if (MayHaveNews) found.AddRange(await ReadNewsAsync(cancellationToken));
@@ -194,8 +193,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         if (page.To == page.From) return [];
         (_head, _looksLeft) = (Math.Max(_head, page.To - 1), Looks);
         if (page.Batches is [.., { Stored.SentAt: var sent }]) _readUntil = sent > 0 ? sent : Cache.Now;
-        Recipients.Park(page, Cache.Subscriptions);
-        await Recipients.AttachAsync(Cache.Subscriptions, Rules.GiveUp);
+        await Recipients.AttachAsync(page, Cache.Subscriptions);
         return Cache.Offer(page);
     }
 

@@ -32,6 +32,12 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     private readonly string _checkpointKey = queues.CheckpointOf(queue);
     private volatile QueueCheckpoint _checkpoint = QueueCheckpoint.Start;
 
+    /// <summary>
+    /// A later checkpoint that the store has refused for lack of room; null if there is none. Trimming follows it, or a
+    /// store that events have filled would stay full. It frees only delivered entries, and readers skip their gap.
+    /// </summary>
+    private volatile QueueCheckpoint? _refused;
+
     /// <summary>The revision of the checkpoint; 0: it is not stored yet.</summary>
     private long _revision;
 
@@ -40,7 +46,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
 
     public string Name => _prefix;
 
-    public QueueCheckpoint Checkpoint => _checkpoint;
+    public QueueCheckpoint Checkpoint => _refused ?? _checkpoint;
 
     private string HeadKey => SequenceKeys.HeadOf(_prefix);
 
@@ -101,6 +107,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
         try
         {
             _checkpoint = found is null ? QueueCheckpoint.Start : QueueCheckpoint.Parse(found.Value);
+            if ((found?.Revision ?? 0) != _revision) _refused = null; // another reader's checkpoint is newer
             _revision = found?.Revision ?? 0;
         }
         catch (JsonException)
@@ -114,14 +121,21 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     public async Task SaveCheckpointAsync(Lag[] lags, long end, long recent, CancellationToken cancellation)
     {
         var needed = lags.Select(lag => lag.Position).Append(end).Min();
-        while (_checkpoint.Advance(needed, RealTime.Clock.GetUtcNow(), queues.Retention).With(lags, end, recent)
+        while (Checkpoint.Advance(needed, RealTime.Clock.GetUtcNow(), queues.Retention).With(lags, end, recent)
             is var moved && !ReferenceEquals(moved, _checkpoint))
         {
             var unchanged = _revision == 0 ? WriteOptions.IfAbsent : WriteOptions.IfRevision(_revision);
             var result = await _store.Client.TrySetAsync(_checkpointKey, moved.ToValue(), unchanged, cancellation)
                 .ConfigureAwait(false);
-            if (result is WriteResult.ConditionFailed) await LoadCheckpointAsync(cancellation).ConfigureAwait(false);
-            else (_revision, _checkpoint) = (result.OrThrow(_checkpointKey).Revision, moved);
+            if (result is WriteResult.ConditionFailed)
+            {
+                await LoadCheckpointAsync(cancellation).ConfigureAwait(false);
+                continue;
+            }
+            if (result is WriteResult.InsufficientStorage) _refused = moved;
+            _revision = result.OrThrow(_checkpointKey).Revision;
+            _checkpoint = moved;
+            _refused = null;
         }
     }
 
@@ -130,7 +144,7 @@ internal sealed class QueueStore(StoredQueues queues, int queue, Serializer seri
     /// </summary>
     public async Task TrimAsync(CancellationToken cancellation)
     {
-        var oldest = _checkpoint.Oldest;
+        var oldest = Checkpoint.Oldest;
         if (_trimmed >= oldest) return;
         var range = new ListQuery(_prefix, null, TrimEntries)
         {

@@ -99,14 +99,6 @@ internal sealed class QueueSubscriptions(ILogger log)
             _streams.Remove(id);
     }
 
-    /// <summary>Forgets the parked position of a subscription that cannot be found, with a warning.</summary>
-    public void GiveUp(StreamId id, Guid subscription)
-    {
-        if (_streams.GetValueOrDefault(id)?.Parked.ContainsKey(subscription) != true) return;
-        log.SubscriptionGone(subscription, id);
-        Unsubscribe(id, subscription);
-    }
-
     private OfStream Of(StreamId id) => _streams.TryGetValue(id, out var stream) ? stream : _streams[id] = new();
 
     private sealed class OfStream

@@ -150,13 +150,29 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
         await stream.OnNextAsync("stored");
         await inbox.UntilAsync("stored");
         Assert.Single(inbox.Events);
+    }
 
-        static Task FullAsync(HttpResponse response)
-        {
-            (response.StatusCode, response.ContentType) = (507, "application/problem+json");
-            return response.WriteAsync(
-                """{"type":"urn:orleanskv:insufficient-storage","detail":"the disks are full"}""");
-        }
+    [Fact, Tier(2)]
+    public async Task A_store_that_has_no_room_for_a_checkpoint_is_trimmed_of_delivered_events()
+    {
+        Cluster.Fault = (context, next) =>
+            HttpMethods.IsPut(context.Request.Method) && context.Request.Path.Value!.Contains("checkpoints")
+                ? FullAsync(context.Response)
+                : next();
+        var client = ClientOf(await StartStreamsAsync(o => o.Retention = TimeSpan.FromMilliseconds(100)));
+        var (inbox, held) = (new Inbox(), new TaskCompletionSource());
+        inbox.Handle = item => item == "2" ? held.Task : Task.CompletedTask;
+        foreach (var item in Inbox.Numbers(1, 3)) await inbox.Implicit(client).OnNextAsync(item);
+        await Poll.UntilAsync("one entry is trimmed", async () => await CountAsync() == 2);
+        held.SetResult();
+        await Poll.UntilAsync("all are trimmed", async () => await CountAsync() == 0);
+        Assert.Equal(Inbox.Numbers(1, 3), inbox.Events);
+        Assert.Empty(await KeysAsync($"streams/{Inbox.Provider}/checkpoints/"));
+
+        Cluster.Fault = null;
+        await Poll.UntilAsync("the checkpoint is stored", async () =>
+            await KeysAsync($"streams/{Inbox.Provider}/checkpoints/") is [var stored]
+            && QueueCheckpoint.Parse(stored.Value!).Oldest == 4);
     }
 
     [Fact, Tier(2)]
@@ -191,6 +207,12 @@ public sealed class StreamTests(StoreCluster cluster) : ProviderTest(cluster)
             Build(builder => Configure(builder, "ConnectionName=kv", setting).UseOrleans()).Services
                 .GetRequiredService<IOptionsMonitor<OrleansKvStreamOptions>>().Get(Inbox.Provider));
         Assert.Contains(message, error.Message);
+    }
+
+    private static Task FullAsync(HttpResponse response)
+    {
+        (response.StatusCode, response.ContentType) = (507, "application/problem+json");
+        return response.WriteAsync("""{"type":"urn:orleanskv:insufficient-storage","detail":"the disks are full"}""");
     }
 
     private static bool IsPush(HttpContext context) =>
