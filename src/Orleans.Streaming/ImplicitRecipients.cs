@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 
 namespace OrleansKv.Streaming;
@@ -13,6 +14,9 @@ internal sealed class ImplicitRecipients(string provider, IClusterManifestProvid
     private IStreamPubSub PubSub =>
         field ??= (IStreamPubSub)OrleansInternals.NewPubSub(classes, StreamPubSubType.ImplicitOnly, services);
 
+    public static bool HasImplicitRecipient(EventBatch batch) =>
+        batch.Stored.Recipient is { } recipient && Consumer.IsImplicit(recipient);
+
     /// <returns>Null if no class has this subscription to the stream.</returns>
     public async Task<PubSubSubscriptionState?> FindAsync(StreamId stream, Guid subscription)
     {
@@ -25,18 +29,23 @@ internal sealed class ImplicitRecipients(string provider, IClusterManifestProvid
     /// Subscribes the recipients in a new page that have no cursor. Their positions are parked first, so the checkpoint
     /// keeps the events until they have one. Runs on the agent's scheduler.
     /// </summary>
-    public async Task AttachAsync(Page page, QueueSubscriptions subscriptions)
+    public async Task AttachAsync(Page page, QueueSubscriptions subscriptions, ILogger log)
     {
-        foreach (var batch in page.Batches)
+        foreach (var batch in page.Batches.Where(HasImplicitRecipient))
         {
             var stream = batch.StreamId;
-            if (batch.Stored.Recipient is not { } recipient || !Consumer.IsImplicit(recipient)) continue;
+            var recipient = batch.Stored.Recipient!.Value;
+            if (await FindAsync(stream, recipient) is not { } found)
+            {
+                // The class was removed after the resending. A parked position would keep the queue from being trimmed.
+                log.SubscriptionGone(recipient, stream);
+                continue;
+            }
             if (subscriptions.Find(stream, recipient) is not null || subscriptions.AwaitsLookup(stream)) continue;
             var lag = new Lag(Lag.NameOf(stream), recipient, Place.At(page.From).Sequence, 0);
             subscriptions.Park(stream, lag with { Since = batch.Stored.SentAt });
             var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
-            if (await FindAsync(stream, recipient) is { } found)
-                await OrleansInternals.AddSubscriberAsync(agent, found);
+            await OrleansInternals.AddSubscriberAsync(agent, found);
         }
     }
 }

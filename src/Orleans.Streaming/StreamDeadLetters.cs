@@ -10,8 +10,11 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
 {
     private readonly StoredQueues _queues = services.GetRequiredKeyedService<StoredQueues>(provider);
     private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
-    private readonly ImplicitRecipients _recipients =
-        new(provider, services.GetRequiredService<IClusterManifestProvider>(), services);
+
+    /// <summary>The running silos and their classes, as this process knows them.</summary>
+    public IClusterManifestProvider Cluster { get; init; } = services.GetRequiredService<IClusterManifestProvider>();
+
+    private ImplicitRecipients Recipients => field ??= new(provider, Cluster, services);
 
     public IAsyncEnumerable<StreamDeadLetter> ListAsync(CancellationToken cancellationToken = default) =>
         _queues.Store.ListAsync(_queues.DeadLetters, cancellationToken).Select(entry =>
@@ -26,7 +29,7 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
     {
         if (await _queues.Store.GetAsync(KeyOf(id), cancellationToken) is not { } found) return false;
         var letter = Decode(KeyOf(id), found.Value);
-        if (!toAllSubscribers && !await IsSubscribedAsync(letter))
+        if (!toAllSubscribers && !await ConfirmRecipientAsync(letter, cancellationToken))
             throw new InvalidOperationException(
                 $"The subscription of {letter.Subscriber} to the stream {letter.Batch.StreamId} no longer exists, or "
                 + "no running silo has its class. Start such a silo, send the dead letter with "
@@ -59,10 +62,26 @@ internal sealed class StreamDeadLetters(string provider, IServiceProvider servic
         }
     }
 
-    private async Task<bool> IsSubscribedAsync(StoredLetter letter)
+    /// <summary>
+    /// Stores the key of a subscriber class. The silo that reads the queue may not have heard of its return yet, and
+    /// would drop the letter.
+    /// </summary>
+    /// <returns>False if no running silo has the class.</returns>
+    private async Task<bool> StoreClassAsync(GrainType type, CancellationToken cancellation)
+    {
+        var silos = Cluster.Current.AllGrainManifests;
+        if (silos.FirstOrDefault(silo => silo.Grains.ContainsKey(type)) is not { } host) return false;
+        await _queues.Store.SetAsync(
+            SubscriberClasses.KeyOf(type), SubscriberClasses.ValueOf(type, host.Grains[type]), null, cancellation);
+        return true;
+    }
+
+    /// <returns>Whether the subscription of the letter exists, and the reader of its queue can find it.</returns>
+    private async Task<bool> ConfirmRecipientAsync(StoredLetter letter, CancellationToken cancellation)
     {
         if (Consumer.IsImplicit(letter.Subscription))
-            return await _recipients.FindAsync(letter.Batch.StreamId, letter.Subscription) is not null;
+            return await Recipients.FindAsync(letter.Batch.StreamId, letter.Subscription) is { } found
+                && await StoreClassAsync(found.Consumer.Type, cancellation);
         var streams = (IStreamSubscriptionManagerRetriever)services.GetRequiredKeyedService<IStreamProvider>(provider);
         return streams.GetStreamSubscriptionManager() is { } manager
             && (await manager.GetSubscriptions(provider, letter.Batch.StreamId))

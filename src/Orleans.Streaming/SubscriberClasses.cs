@@ -67,6 +67,9 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
 
     public static string KeyOf(GrainType type) => Prefix + ProviderKeys.Part($"{type}");
 
+    public static Value ValueOf(GrainType type, GrainProperties grain) =>
+        Value.FromJson(new Row($"{type}", new(BindingsOf(grain).ToDictionary(), StringComparer.Ordinal)));
+
     /// <summary>Whether a running silo has the class.</summary>
     public bool IsPresent(GrainType type)
     {
@@ -158,7 +161,7 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
     {
         if (_absentSince.TryGetValue(type, out var since) && RealTime.Clock.GetElapsedTime(since) >= LongestAbsence)
             return store.DeleteAsync(KeyOf(type), null, cancellation);
-        var value = Value.FromJson(new Row($"{type}", new(BindingsOf(grain).ToDictionary(), StringComparer.Ordinal)));
+        var value = ValueOf(type, grain);
         if (value.Equals(entry?.Value)) return Task.CompletedTask;
         return store.SetAsync(KeyOf(type), value, null, cancellation);
     }

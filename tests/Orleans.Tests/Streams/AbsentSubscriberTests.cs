@@ -123,30 +123,41 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         Assert.All(inboxes, inbox => Assert.Equal(["1"], inbox.Events.Distinct()));
     }
 
-    [Fact]
-    public async Task A_resent_letter_waits_until_the_reader_of_its_queue_knows_the_class()
+    [Theory, InlineData("idle"), InlineData("in use"), InlineData("with a cursor")]
+    public async Task A_resent_letter_waits_at_a_silo_that_takes_its_class_as_removed(string stream)
     {
-        Inbox[] inboxes = [.. Enumerable.Range(0, 16).Select(_ => FailingAt("1"))];
-        await StoreLettersAsync(
-            inboxes, silo => silo.Services.Configure<OrleansKvStreamOptions>(Inbox.Provider, o => o.QueueCount = 8));
-        await ResendToUnknownClassAsync(inboxes);
-        await Poll.UntilAsync("all letters wait", async () =>
-            (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/"))
-            .Sum(stored => QueueCheckpoint.Parse(stored.Value!).Lagging?.Length) == inboxes.Length);
-
-        foreach (var inbox in inboxes) inbox.Handle = _ => Task.CompletedTask;
-        await StartSiloAsync(silo => silo.AddOrleansKvStreams(Inbox.Provider));
+        var inbox = FailingAt("1");
+        await StoreLettersAsync([inbox]);
+        var withClass = Running.Services.GetRequiredService<IClusterManifestProvider>().Current;
+        await (stream == "with a cursor" ? RestartAsync(WithoutListener) : RestartAsRemovedAsync());
+        await SendAsync([stream == "idle" ? new() : inbox], "dropped");
+        if (stream == "with a cursor") await UntilAllAreReadAsync(lagging: 1);
+        await Store().DeleteAsync(ClassKey, null, default);
         await UntilAllQueuesAreDeliveredAsync();
-        Assert.All(inboxes, inbox => Assert.Equal(["1"], inbox.Events.Distinct()));
+
+        var letters = new StreamDeadLetters(Inbox.Provider, Running.Services) { Cluster = new Manifest(withClass) };
+        Assert.True(await letters.ResendAsync((await letters.ListAsync().SingleAsync()).Id));
+        await UntilAllAreReadAsync(lagging: 1);
+        inbox.Handle = _ => Task.CompletedTask;
+        await RestartAsync();
+        await inbox.UntilAsync("1");
     }
 
     [Fact]
-    public async Task A_resent_letter_whose_class_stays_unknown_is_given_up_with_a_warning()
+    public async Task A_resent_letter_whose_class_was_removed_since_is_dropped_with_a_warning()
     {
-        Inbox[] inboxes = [FailingAt("1")];
-        await StoreLettersAsync(inboxes);
-        Agent = o => o.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(100);
-        await ResendToUnknownClassAsync(inboxes);
+        var inbox = FailingAt("1");
+        await StoreLettersAsync([inbox]);
+        await RestartAsRemovedAsync();
+        await SendAsync([inbox], "dropped");
+        await UntilAllQueuesAreDeliveredAsync();
+
+        var services = Running.Services;
+        var queues = services.GetRequiredKeyedService<StoredQueues>(Inbox.Provider);
+        var stored = Assert.Single(await KeysAsync(queues.DeadLetters));
+        var letter = services.GetRequiredService<Serializer>().Deserialize<StoredLetter>(stored.Value!.Bytes.Span)!;
+        var adapter = (StreamAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(Inbox.Provider);
+        await adapter.SendAsync(letter.Batch.Stored with { Recipient = letter.Subscription });
         await UntilLoggedAsync("was behind and no longer exists");
         await UntilAllQueuesAreDeliveredAsync();
     }
@@ -186,22 +197,6 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         Agent = _ => { };
     }
 
-    /// <summary>Resends all letters to streams in use, as would a silo that is the first to know their class.</summary>
-    private async Task ResendToUnknownClassAsync(Inbox[] inboxes)
-    {
-        await RestartAsRemovedAsync();
-        await SendAsync(inboxes, "dropped");
-        await UntilAllQueuesAreDeliveredAsync();
-        var services = Running.Services;
-        var adapter = (StreamAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(Inbox.Provider);
-        var queues = services.GetRequiredKeyedService<StoredQueues>(Inbox.Provider);
-        await foreach (var entry in queues.Store.ListAsync(queues.DeadLetters, default))
-        {
-            var letter = services.GetRequiredService<Serializer>().Deserialize<StoredLetter>(entry.Value!.Bytes.Span)!;
-            await adapter.SendAsync(letter.Batch.Stored with { Recipient = letter.Subscription });
-        }
-    }
-
     private async Task RestartAsRemovedAsync()
     {
         await Running.StopAsync().Soon();
@@ -214,6 +209,14 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
         (await KeysAsync($"streams/{Inbox.Provider}/checkpoints/")).Sum(
             stored => QueueCheckpoint.Parse(stored.Value!).Next - 1)
         == (await KeysAsync($"streams/{Inbox.Provider}/events/")).Count);
+
+    /// <summary>The view of a silo that is the first to know of a class's return.</summary>
+    private sealed record Manifest(ClusterManifest Current) : IClusterManifestProvider
+    {
+        public IAsyncEnumerable<ClusterManifest> Updates => AsyncEnumerable.Empty<ClusterManifest>();
+
+        public GrainManifest LocalGrainManifest => Current.AllGrainManifests[0];
+    }
 
     /// <summary>Takes the implicit subscriptions from all classes.</summary>
     private sealed class NoBindings : IGrainPropertiesProvider
