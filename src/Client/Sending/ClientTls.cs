@@ -15,7 +15,7 @@ internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
     /// </summary>
     public const int MaxHandshakes = 4;
 
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _handshakes = new();
+    private readonly ConcurrentDictionary<string, HandshakePermits> _handshakes = new();
     private readonly ReloadedFile<X509Certificate2Collection> _authorities = access.Authorities?.Value ?? Read(caFile);
 
     /// <summary>The last certificate problem logged for each node, so that retries do not flood the log.</summary>
@@ -36,15 +36,15 @@ internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
         // A watch keeps its connection, so none would become free for the calls behind a thousand of them.
         if (request.Headers.NonValidated.TryGetValues("Accept", out var accept) && $"{accept}" == "text/event-stream")
             return await OpenSecureAsync(target, address, cancellation).ConfigureAwait(false);
-        var turns = _handshakes.GetOrAdd(address.Authority, _ => new(MaxHandshakes));
-        await turns.WaitAsync(cancellation).ConfigureAwait(false);
+        var permits = _handshakes.GetOrAdd(address.Authority, _ => new(MaxHandshakes));
+        await permits.TakeAsync(cancellation).ConfigureAwait(false);
         try
         {
             return await OpenSecureAsync(target, address, cancellation).ConfigureAwait(false);
         }
         finally
         {
-            turns.Release();
+            permits.Release();
         }
     }
 

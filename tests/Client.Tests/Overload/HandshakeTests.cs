@@ -33,4 +33,25 @@ public sealed class HandshakeTests
         foreach (var socket in begun) socket.Dispose();
         foreach (var call in calls) await Assert.ThrowsAsync<HttpRequestException>(() => call.Soon());
     }
+
+    [Fact]
+    public async Task The_newest_waiter_begins_first_and_one_that_has_given_up_takes_no_permit()
+    {
+        using var timeout = new CancellationTokenSource();
+        var permits = new HandshakePermits(1);
+        await permits.TakeAsync(default);
+        var older = permits.TakeAsync(default);
+        var newer = permits.TakeAsync(default);
+        var givenUp = permits.TakeAsync(timeout.Token);
+        await timeout.CancelAsync();
+        await Assert.ThrowsAsync<TaskCanceledException>(() => givenUp.Soon());
+
+        permits.Release();
+        Assert.Same(newer, await Task.WhenAny(older, newer).Soon());
+        permits.Release();
+        await older.Soon();
+        permits.Release();
+        Assert.True(permits.TakeAsync(default).IsCompleted);
+        Assert.False(permits.TakeAsync(default).IsCompleted);
+    }
 }
