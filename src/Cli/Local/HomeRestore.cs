@@ -11,8 +11,9 @@ namespace OrleansKv.Cli.Local;
 internal static class HomeRestore
 {
     /// <summary>
-    /// Records the backup that a new cluster starts from, or checks it against an existing cluster. The caller holds
-    /// the lock on the cluster's folder.
+    /// Records the backup that a new cluster starts from, or checks it against an existing cluster. Every start
+    /// without a backup calls this too, to erase the record of a restore that failed. A caller with a backup holds the
+    /// lock on the cluster's folder.
     /// </summary>
     /// <param name="backup">The backup to restore; null if there is none.</param>
     /// <exception cref="CliException">The nodes have other data.</exception>

@@ -14,6 +14,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         var nodes = await ChooseAsync(cluster, name, "start", cancellation);
         using var held = home.Lock();
         var program = NodeLauncher.Of(terminal, home);
+        HomeRestore.Prepare(terminal, home, cluster.Names, backup: null);
         var started = new List<Started>();
         foreach (var node in nodes) started.Add(await cluster.StartAsync(node, program, cancellation));
         var codes = await Task.WhenAll(started.Select(s => ReportStartAsync(cluster, s, cancellation)));
@@ -123,6 +124,7 @@ internal sealed class ServerCommands(Terminal terminal, Home home, bool json)
         if (await ChooseAsync(cluster, name, "run", cancellation) is not [var node])
             throw CliException.Usage($"'server run' runs one node: name one of {string.Join(", ", cluster.Names)}.");
         if (cluster.Pid(node) is { } pid) throw CliException.Usage($"{node} is already running (pid {pid}).");
+        HomeRestore.Prepare(terminal, home, cluster.Names, backup: null);
         return await NodeLauncher.Of(terminal, home).RunAsync(node, cancellation);
     }
 

@@ -33,6 +33,9 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     /// </summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long a new voter may be out of reach after the change, as during a reconnection.</summary>
+    private static readonly TimeSpan AbsenceTimeout = TimeSpan.FromSeconds(10);
+
     private readonly ClusterWatch _cluster = new(terminal.Time, connection);
     private readonly OwnNodes? _own = OwnNodes.Of(terminal, connection, json);
     private (string Line, long At) _shown = ("", 0);
@@ -72,6 +75,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         var end = await FollowAsync(change, before?.ConfigurationEpoch ?? 0, cancellation);
         var isDone = change.IsDoneIn(end);
         if (isDone) await CatchUpAsync(change, end, cancellation);
+        var wereAdded = change.Replace is null && before is not null && change.IsDoneIn(before);
+        if (isDone && !wereAdded) await DemandNewDisksAsync(change, end, cancellation);
         if (isDone) Report(Result(change, before, end));
         var named = change.IsCancel ? before?.Change?.Joining ?? [] : change.Add.Concat(change.Remove);
         await DismissAsync([.. named.Where(node => !end.HasMember(node))]);
@@ -237,6 +242,28 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
                 if (!json) terminal.Error.WriteLine($"warning: {late.Node} has not caught up yet: see 'kv doctor'.");
                 return;
             }
+            await _cluster.PollLaterAsync(cancellation);
+        }
+    }
+
+    /// <summary>
+    /// Fails unless the new disks serve. A majority of the new voters ends a change without one that has died, which
+    /// leaves the cluster with fewer copies than the user expects.
+    /// </summary>
+    private async Task DemandNewDisksAsync(NodeChange change, ClusterStatus end, CancellationToken cancellation)
+    {
+        bool IsMissing(string node) => !_cluster.Answers.Where(status => status.Ready)
+            .SelectMany(status => status.Nodes)
+            .Any(seen => seen.Node == node && seen.State is "self" or "up" or "joining");
+        var since = terminal.Time.GetTimestamp();
+        while (change.Joining.FirstOrDefault(IsMissing) is { } missing)
+        {
+            if (terminal.Time.GetElapsedTime(since) > AbsenceTimeout)
+                throw new CliException(
+                    ExitCode.NotReady,
+                    $"The voters are {Text(end.Voters ?? [])}, but {missing} does not serve, and its disk may be "
+                    + $"incomplete. Start {missing}, or if its data folder is new, run 'kv node replace {missing}'. "
+                    + "Stop no other voter until then.");
             await _cluster.PollLaterAsync(cancellation);
         }
     }

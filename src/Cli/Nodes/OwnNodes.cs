@@ -40,7 +40,9 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
     {
         if (nodes.Count == 0 || seen.Newest is not { Voters: not null } status) return [];
         using var held = Home.Lock();
-        string[] outside = [.. nodes.Where(node => !status.HasMember(node))];
+        // A node that already waits keeps its disk: an earlier request with an unknown outcome may name that disk.
+        bool IsWaiting(string node) => seen.Of(node) is { Removed: false } own && own.IsOutside();
+        string[] outside = [.. nodes.Where(node => !status.HasMember(node) && !IsWaiting(node))];
         // Nodes without a majority may have missed the change that made this folder a voter's.
         if (!seen.Answers.Any(answer => answer.Ready)
             && outside.FirstOrDefault(node => HasData(node) && seen.Of(node)?.Removed != true) is { } unsure)

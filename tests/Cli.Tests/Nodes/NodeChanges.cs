@@ -72,6 +72,27 @@ public sealed class NodeChanges : IAsyncLifetime
         Assert.Equal($"warning: The cluster will tolerate {tolerated}\n", $"{_terminal.Error}");
     }
 
+    [Theory, Tier(2)]
+    [InlineData("add", "up", 0), InlineData("add", "not a voter", 3)]
+    [InlineData("replace", "up", 0), InlineData("replace", "unreachable", 3)]
+    public async Task A_change_succeeds_only_if_its_new_disk_serves(string command, string stateAfter, int code)
+    {
+        var isChanged = false;
+        _cluster.Fault = async context =>
+        {
+            context.Response.Headers["Served-By"] = "OrleansKv";
+            var added = new NodeStatus(
+                "F", isChanged ? stateAfter : "not a voter", isChanged, null, null, null, null, null, null);
+            string[] voters = isChanged || command == "replace" ? ["A", "B", "F"] : ["A", "B"];
+            isChanged |= context.Request.Method == "POST";
+            if (context.Request.Method == "POST") context.Response.StatusCode = 204;
+            else await context.Response.WriteAsJsonAsync(_cluster.A.Status with { Voters = voters, Nodes = [added] });
+            return true;
+        };
+        Assert.Equal(code, await _terminal.RunAsync("node", command, "F"));
+        Assert.Equal(code != 0, $"{_terminal.Error}".Contains("F does not serve", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_data_folder_is_not_moved_on_the_word_of_a_node_without_a_majority()
     {

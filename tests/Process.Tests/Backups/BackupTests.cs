@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using OrleansKv.TestKit.Stores;
 
@@ -54,6 +56,28 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
         Assert.Contains("\"revision\":42", (await KvCommand.RunAsync(home, "set saved newer --json")).Output);
         Assert.Contains("not restored again", (await KvCommand.RunAsync(home, up)).ToString());
         Assert.Equal("newer", (await KvCommand.RunAsync(home, "get saved")).Output);
+        Assert.Equal(0, (await KvCommand.RunAsync(home, "down")).Code);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_is_started_after_a_failed_restore_does_not_pass_for_the_backup()
+    {
+        using var folder = new TempFolder();
+        var (home, file, ports) = (folder["home"], folder["kv.backup"], FreePorts.NextCluster());
+        await BackupFiles.WriteAsync(file, 40, BackupFiles.Entry("saved"));
+        Directory.CreateDirectory(home);
+        await File.WriteAllTextAsync(Path.Combine(home, "cluster.json"), $$"""
+            { "nodes": { "A": { "http": "127.0.0.1:{{ports}}", "peer": "127.0.0.1:{{ports + 1}}" } },
+              "disk": { "reserveMiB": 64 } }
+            """);
+        using (var other = new TcpListener(IPAddress.Loopback, ports))
+        {
+            other.Start();
+            Assert.NotEqual(0, (await KvCommand.RunAsync(home, $"up --detach --restore {file}")).Code);
+        }
+        Assert.Equal(0, (await KvCommand.RunAsync(home, "server start A")).Code);
+        CommandLine.Watch(home);
+        Assert.Equal(3, (await KvCommand.RunAsync(home, $"up --detach --restore {file}")).Code);
         Assert.Equal(0, (await KvCommand.RunAsync(home, "down")).Code);
     }
 

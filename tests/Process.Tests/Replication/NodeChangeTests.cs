@@ -84,6 +84,28 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.EndsWith("The voters are A, B.", said, StringComparison.Ordinal);
     }
 
+    /// <summary>An earlier command whose outcome is unknown leaves such a node, and may have named its disk.</summary>
+    [Fact]
+    public async Task A_node_that_already_waits_to_be_added_keeps_its_disk()
+    {
+        await ListAsync("A");
+        await _cluster.OkAsync("up --detach");
+        await ListAsync("AB");
+        await _cluster.RunAsync("server start B");
+        await Poll.UntilAsync("B waits to be added", async () =>
+            (await _cluster['B'].Client.GetAsync("/_/health/ready")).Body.Contains("kv node add"));
+        Assert.EndsWith("The voters are A, B.", await _cluster.OkAsync("node add B"), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetDirectories(_cluster.Home, "B.old*"));
+
+        Task ListAsync(string names)
+        {
+            var nodes = _cluster.Nodes(names)
+                .Select(node => $$""" "{{node.Name}}": { "http": "{{node.Http}}", "peer": "{{node.Peer}}" }""");
+            return File.WriteAllTextAsync(
+                _cluster.File, $$"""{ "nodes": { {{string.Join(',', nodes)}} }, "disk": { "reserveMiB": 64 } }""");
+        }
+    }
+
     [LongFact]
     public async Task Clients_see_no_error_while_one_node_becomes_five_then_three_and_all_are_exchanged()
     {
