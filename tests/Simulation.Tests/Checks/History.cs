@@ -99,12 +99,13 @@ internal sealed class History(SimulatedWorld world)
     /// The effects that the attempts under one id had, or may have had. If each retry states its age, there is at most
     /// one. Otherwise each attempt may have its own (docs/retries.md, Retries without an age).
     /// </summary>
-    private static IEnumerable<Operation> Effects(List<Attempt> same)
+    private IEnumerable<Operation> Effects(List<Attempt> same)
     {
         var revisions = same.Where(a => a.Outcome == Outcome.Committed).Select(a => a.Revision).Distinct().ToList();
         var unknown = same.Where(a => a is { Outcome: Outcome.Unknown, IsVoid: false }).Select(a => a.ToOperation());
         var effects = revisions.Select(revision => Applied(same, revision)).Concat(unknown);
-        if (same.DistinctBy(a => a.Change!.Age).Count() < same.Count) return effects.Concat(Forgotten(same));
+        if (same.Count(a => a.Change!.Age == 0) > 1) return effects.Concat(Forgotten(same));
+        if (same.DistinctBy(a => a.Change!.Age).Count() < same.Count) return effects;
         if (revisions is [var first, var second, ..])
             throw new Violation(same[0].Key, $"{same[0].Change!.Id} was acknowledged at {first} and at {second}");
         return effects.Take(1);
@@ -114,11 +115,18 @@ internal sealed class History(SimulatedWorld world)
     /// The effects that overlapping attempts without an age can hide behind one answer. The first takes effect, and its
     /// id is forgotten. The second takes effect too, and the first, which is still under way, finds its id there.
     /// </summary>
-    private static IEnumerable<Operation> Forgotten(List<Attempt> same) =>
+    private IEnumerable<Operation> Forgotten(List<Attempt> same) =>
         from tellings in same.Where(a => a.Outcome == Outcome.Committed).GroupBy(a => a.Revision)
         let answered = tellings.Min(a => a.Returned)
         from attempt in tellings.Where(a => a.Invoked < answered).SkipLast(1)
+        where MayForget(attempt, answered)
         select attempt.ToOperation() with { Outcome = Outcome.Settled, Returned = answered, Revision = 0 };
+
+    /// <summary>A key forgets the id of an attempt only through another change, a clear or an expiry.</summary>
+    private bool MayForget(Attempt attempt, long until) => AttemptsAt(attempt.Key!.Value)
+        .Where(other => other.Kind != OperationKind.Get && other.Invoked < until)
+        .Any(other => other.TimeToLive is not null
+            || (other.Change?.Id != attempt.Change!.Id && other.Returned > attempt.Invoked));
 
     private static Operation Applied(List<Attempt> same, long revision)
     {

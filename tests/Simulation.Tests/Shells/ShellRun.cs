@@ -178,7 +178,18 @@ internal sealed class ShellRun : ISimulation
 
     private bool IsOverdue(Key key) => _world.Nodes.Any(n =>
         n.IsVoter && n.Disk.Content.Read(key)?.Entry is { } entry
-        && entry.Epoch == n.Disk.Content.State.Epoch && entry.IsOverdue(_world.EarliestClock));
+        && entry.Epoch == n.Disk.Content.State.Epoch && entry.IsOverdue(ExpiryTime()));
+
+    /// <summary>
+    /// The time that a majority of the clocks has passed. The clock of a node without a vote does not count, so only
+    /// then can one slow clock delay expiries (rule R46).
+    /// </summary>
+    private long ExpiryTime()
+    {
+        var error = _world.Nodes.Where(node => node.IsVoter).Select(node => node.ClockError).OrderDescending()
+            .ElementAtOrDefault(_world.Voters.Count / 2);
+        return _world.EarliestClock + Math.Min(0, error + ShellPlan.ClockSkew);
+    }
 
     /// <summary>A disk that went backward is told so by all others, and says so.</summary>
     private void DemandNoVote()
