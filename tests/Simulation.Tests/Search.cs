@@ -134,6 +134,7 @@ internal static class Seeds
     /// <exception cref="InvalidOperationException">KV_THEME names no theme, so nothing would run.</exception>
     public static bool Includes(string? theme) =>
         Theme is null || Themes.All.ContainsKey(Theme) || Aging.KnobRun.Themes.ContainsKey(Theme)
+        || Slowness.SlowNodeRun.Themes.Contains(Theme)
             ? Theme is null || Theme == theme
             : throw new InvalidOperationException($"KV_THEME: there is no theme '{Theme}'.");
 

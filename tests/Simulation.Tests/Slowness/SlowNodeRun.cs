@@ -29,6 +29,8 @@ internal sealed class SlowNodeRun
         ["one-slow-link"] = run => run.OneLinkIsSlow(),
         ["slow-with-keys"] = run => run.ANodeIsSlowOnlyWhileItOwnsKeys(),
         ["one-after-another"] = run => run.ANodeIsSlowWhileAnotherRecovers(),
+        ["saturated"] = run => run.AllNodesAreSaturated(),
+        ["swamped"] = run => run.AFloodSaturatesOneNode(),
         ["any-cut"] = run => run.RandomLinksAreCut(),
     };
 
@@ -142,6 +144,43 @@ internal sealed class SlowNodeRun
         SlowFault.Throttle(_world, _script.B, pause: 600, CancellationToken.None);
         _script.Pass(NoticeTime);
         DemandService(_script.A);
+    }
+
+    /// <summary>Load excuses a queue at one node, but not a delay at which that node is almost suspected.</summary>
+    private void AllNodesAreSaturated()
+    {
+        foreach (var node in _world.Nodes) node.IsSaturated = true;
+        DelayAnswersOf(_script.C, 300);
+        _script.Pass(NoticeTime);
+        DemandMoves(_world.Nodes, atMost: 0);
+
+        DelayAnswersOf(_script.C, 900);
+        _script.Pass(NoticeTime);
+        Expect(NodeSet.Of(_script.C.Id), _script.A.Host!.Cluster.Replicas.Slow, "the slow nodes at A");
+    }
+
+    /// <summary>The others have time to spare, but the flood would follow the keys.</summary>
+    private void AFloodSaturatesOneNode()
+    {
+        var (flooded, end) = (_script.C, _world.Now + NoticeTime);
+        flooded.IsSaturated = true;
+        DelayAnswersOf(flooded, 300);
+        flooded.Process!.Run(() =>
+        {
+            for (var caller = 0; caller < 250; caller++) _ = GetAsync(Key.From($"flood/{caller}"));
+        });
+        _script.Pass(NoticeTime);
+        DemandMoves(_world.Nodes, atMost: 0);
+
+        async Task GetAsync(Key key)
+        {
+            while (_world.Now < end) await flooded.Host!.Store.GetAsync(key, Consistency.Linearizable, default);
+        }
+    }
+
+    private void DelayAnswersOf(ShellNode node, long delay)
+    {
+        foreach (var other in _world.Nodes) _world.Network.SlowLinks[(node.Id, other.Id)] = new(delay);
     }
 
     private void RandomLinksAreCut()

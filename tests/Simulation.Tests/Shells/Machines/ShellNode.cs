@@ -42,6 +42,9 @@ internal sealed class ShellNode
     /// <inheritdoc cref="SimulatedTime.BootedAt"/>
     public long BootedAt { get; set; }
 
+    /// <summary>Whether the machine reports that it has no processor time to spare.</summary>
+    public bool IsSaturated { get; set; }
+
     public SimulatedClockMemory ClockMemory { get; } = new();
 
     /// <summary>Its disk is the one the cluster knows, as far as there is a cluster.</summary>

@@ -15,6 +15,8 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
 
     public IClockMemory ClockMemory => node.ClockMemory;
 
+    public bool SampleSaturation() => node.IsSaturated;
+
     public IWriterThread Thread(string name) => Writer = new(process);
 
     /// <summary>The time of a read passes before the work runs, because no simulated thread can wait in it.</summary>
