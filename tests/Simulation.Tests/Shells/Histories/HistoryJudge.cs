@@ -78,6 +78,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
         var chosen = world.Witness.Changes(key).ToArray();
         CheckExpiries(chosen, long.MaxValue, world.Stamp());
         _checks.ForEach(check => check(chosen));
+        _checks.Clear();
     }
 
     /// <summary>Each expiry up to a revision must have been due by the time that revision was seen.</summary>

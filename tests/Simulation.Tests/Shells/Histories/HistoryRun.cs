@@ -80,7 +80,17 @@ internal sealed class HistoryRun
             foreach (var judge in _keys)
                 judge.Watched(_events.FindAll(one => one.Key == judge.Key));
         foreach (var judge in _keys) judge.Judge();
+        if (_keys.All(judge => judge.Judged == 0)) JudgeCalmWrites(_keys[2]);
         Expect(true, _keys.Any(judge => judge.Judged > 0), "a history was judged");
+    }
+
+    /// <summary>For the rare seed whose faults have let no key be written twice.</summary>
+    private void JudgeCalmWrites(HistoryJudge judge)
+    {
+        for (var write = 0; write < 2; write++)
+            Expect(true, _script.Do(_script.A, host => TransactAsync(host, judge)), "a healed cluster commits");
+        judge.Reading()(_script.HistoryOf(judge.Key));
+        judge.Judge();
     }
 
     private void Cover(HistoryJudge judge) => AtAnyNode(
