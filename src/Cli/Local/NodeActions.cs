@@ -21,6 +21,7 @@ internal sealed class NodeActions(Terminal terminal, Home home, LocalCluster clu
     public void Start(string node) => Begin(node, "starting", async cancellation =>
     {
         var program = NodeLauncher.Of(terminal, home);
+        HomeRestore.Prepare(terminal, home, cluster.Names, backup: null);
         var started = await cluster.StartAsync(node, program, cancellation);
         var problem = await cluster.WaitReadyAsync(started, LocalCluster.StartTimeout, cancellation);
         return problem?.Reason ?? $"{node} is ready (pid {started.Pid})";

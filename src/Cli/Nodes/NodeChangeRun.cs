@@ -75,8 +75,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         var end = await FollowAsync(change, before?.ConfigurationEpoch ?? 0, cancellation);
         var isDone = change.IsDoneIn(end);
         if (isDone) await CatchUpAsync(change, end, cancellation);
-        var wereAdded = change.Replace is null && before is not null && change.IsDoneIn(before);
-        if (isDone && !wereAdded) await DemandNewDisksAsync(change, end, cancellation);
+        if (isDone) await DemandNewDisksAsync(change, end, cancellation);
         if (isDone) Report(Result(change, before, end));
         var named = change.IsCancel ? before?.Change?.Joining ?? [] : change.Add.Concat(change.Remove);
         await DismissAsync([.. named.Where(node => !end.HasMember(node))]);
@@ -252,12 +251,22 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
     /// </summary>
     private async Task DemandNewDisksAsync(NodeChange change, ClusterStatus end, CancellationToken cancellation)
     {
-        bool IsMissing(string node) => !_cluster.Answers.Where(status => status.Ready)
-            .SelectMany(status => status.Nodes)
-            .Any(seen => seen.Node == node && seen.State is "self" or "up" or "joining");
+        bool IsSeenAs(string node, params string[] states) => _cluster.Answers.Where(status => status.Ready)
+            .SelectMany(status => status.Nodes).Any(seen => seen.Node == node && states.Contains(seen.State));
         var since = terminal.Time.GetTimestamp();
-        while (change.Joining.FirstOrDefault(IsMissing) is { } missing)
+        while (change.Joining.FirstOrDefault(node => !IsSeenAs(node, "self", "up")) is { } missing)
         {
+            // Behind a forwarded port, the removed node may be the only one in reach, and it cannot tell.
+            if (end.Removed && _cluster.Answers.All(status => status.Removed))
+            {
+                terminal.Error.WriteLine($"warning: no voter is in reach. Check {missing} with 'kv status' at one.");
+                return;
+            }
+            if (IsSeenAs(missing, "joining"))
+            {
+                Show(Filling(missing, end) ?? $"{missing} is still being filled.");
+                since = terminal.Time.GetTimestamp();
+            }
             if (terminal.Time.GetElapsedTime(since) > AbsenceTimeout)
                 throw new CliException(
                     ExitCode.NotReady,

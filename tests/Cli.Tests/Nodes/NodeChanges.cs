@@ -72,25 +72,24 @@ public sealed class NodeChanges : IAsyncLifetime
         Assert.Equal($"warning: The cluster will tolerate {tolerated}\n", $"{_terminal.Error}");
     }
 
+    /// <summary>The change has ended, as for a repeated command. At first, F is still being filled.</summary>
     [Theory, Tier(2)]
     [InlineData("add", "up", 0), InlineData("add", "not a voter", 3)]
     [InlineData("replace", "up", 0), InlineData("replace", "unreachable", 3)]
-    public async Task A_change_succeeds_only_if_its_new_disk_serves(string command, string stateAfter, int code)
+    public async Task A_change_succeeds_only_if_its_new_disk_serves(string command, string lastState, int code)
     {
-        var isChanged = false;
-        _cluster.Fault = async context =>
-        {
-            context.Response.Headers["Served-By"] = "OrleansKv";
-            var added = new NodeStatus(
-                "F", isChanged ? stateAfter : "not a voter", isChanged, null, null, null, null, null, null);
-            string[] voters = isChanged || command == "replace" ? ["A", "B", "F"] : ["A", "B"];
-            isChanged |= context.Request.Method == "POST";
-            if (context.Request.Method == "POST") context.Response.StatusCode = 204;
-            else await context.Response.WriteAsJsonAsync(_cluster.A.Status with { Voters = voters, Nodes = [added] });
-            return true;
-        };
+        var polls = 0;
+        ReportNewVoter(_cluster.A.Status, () => Interlocked.Increment(ref polls) <= 30 ? "joining" : lastState);
         Assert.Equal(code, await _terminal.RunAsync("node", command, "F"));
         Assert.Equal(code != 0, $"{_terminal.Error}".Contains("F does not serve", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task If_only_the_removed_node_is_in_reach_the_new_one_is_left_unchecked_with_a_warning()
+    {
+        ReportNewVoter(_cluster.A.Status with { Ready = false, Removed = true }, () => "up");
+        Assert.Equal(0, await _terminal.RunAsync("node", "add", "F"));
+        Assert.Contains("no voter is in reach", $"{_terminal.Error}");
     }
 
     [Fact]
@@ -120,4 +119,14 @@ public sealed class NodeChanges : IAsyncLifetime
         Assert.Equal(5, await _terminal.RunAsync("node", "cancel", "--timeout", "3"));
         Assert.Contains("No node has had a majority for 3 s", $"{_terminal.Error}");
     }
+
+    private void ReportNewVoter(ClusterStatus status, Func<string> state) => _cluster.Fault = async context =>
+    {
+        context.Response.Headers["Served-By"] = "OrleansKv";
+        var added = new NodeStatus("F", state(), true, null, null, null, null, null, null);
+        string[] voters = status.Removed ? ["B", "C", "F"] : ["A", "B", "F"];
+        if (context.Request.Method == "POST") context.Response.StatusCode = 204;
+        else await context.Response.WriteAsJsonAsync(status with { Voters = voters, Nodes = [added] });
+        return true;
+    };
 }
