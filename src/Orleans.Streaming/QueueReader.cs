@@ -193,7 +193,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
         if (page.To == page.From) return [];
         (_head, _looksLeft) = (Math.Max(_head, page.To - 1), Looks);
         if (page.Batches is [.., { Stored.SentAt: var sent }]) _readUntil = sent > 0 ? sent : Cache.Now;
-        // The resender of a letter may know a class that this silo takes as removed. It has stored the class's key.
+        // The sender of a letter may know a class that this silo takes as removed. It has stored the class's key.
         if (page.Batches.Exists(ImplicitRecipients.HasImplicitRecipient))
             await Classes.RefreshAsync(isForced: true, cancellation);
         await Recipients.AttachAsync(page, Cache.Subscriptions, Log);
