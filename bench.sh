@@ -6,7 +6,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 usage() {
   cat <<'TEXT'
 ./bench.sh [parts] [options]           default: put to start, in an hour and a half; see bench/README.md
-  service                              64 callers that share the Orleans client, the HTTP client, or gRPC to etcd
+  service                              1, 64 and 1,024 callers that share a client: Orleans, HTTP, or gRPC to etcd
   overload                             puts at fixed rates above the capacity, a burst and a pause; it needs root
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F

@@ -4,7 +4,7 @@ using OrleansKv.Runner.Systems;
 namespace OrleansKv.Runner.Parts;
 
 /// <summary>
-/// What a .NET service gets: 64 callers share the Orleans client, the HTTP client, or one gRPC channel to each member
+/// What a .NET service gets: its callers share the Orleans client, the HTTP client, or one gRPC channel to each member
 /// of etcd. All have their default options. A baseline is called through the clients of this version.
 /// </summary>
 internal static class ServicePart
@@ -31,11 +31,15 @@ internal static class ServicePart
         Compare("new keys", () => Workload.NewKeys(loads.Count * NewKeysPerLoad));
         Compare("transactions", () => Workload.Puts(count), new(count));
         Compare("transactions on a shared key", () => Workload.Puts(count), new(count, SharedKey.Written));
+        Compare("puts of 1 caller", () => Workload.Puts(options.Keys), callers: 1);
+        Compare("gets of 1 caller", () => Workload.Gets(options.Keys), callers: 1);
+        Compare("puts of 1,024 callers", () => Workload.Puts(options.Keys), callers: 1024);
+        Compare("gets of 1,024 callers", () => Workload.Gets(options.Keys), callers: 1024);
         await Comparison.RunAsync(options, Workload.Puts(count), [.. loads], [.. pairs]);
         await clients.StopAsync();
         if (baselineClients is not null) await baselineClients.StopAsync();
 
-        void Compare(string name, Func<Workload> load, TransactionKeys? keys = null)
+        void Compare(string name, Func<Workload> load, TransactionKeys? keys = null, int callers = Comparison.Clients)
         {
             var (orleans, http) = AddBoth("", clients);
             if (baselineClients is not null)
@@ -54,7 +58,7 @@ internal static class ServicePart
             // Returns the index of the new load.
             int Add(string client, Cluster system, Protocol protocol)
             {
-                loads.Add(new($"{name}, {client}", system, new(system.Nodes, protocol), load()));
+                loads.Add(new($"{name}, {client}", system, new(system.Nodes, protocol), load(), Connections: callers));
                 return loads.Count - 1;
             }
         }
