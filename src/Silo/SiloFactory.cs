@@ -102,8 +102,10 @@ internal static class SiloFactory
         o.ProbeTimeout = TimeSpan.FromSeconds(1);
         // Orleans adapts the timeout to the observed response times. By default its maximum is four times the
         // timeout, and a silo is suspected only after a silence of three maxima: 12 s.
-        o.MinProbeTimeout = TimeSpan.FromMilliseconds(500);
-        o.MaxProbeTimeout = TimeSpan.FromSeconds(1);
+        o.MaxProbeTimeout = o.ProbeTimeout;
+        // The timeout is also the time between two probes. More of them would not shorten that silence, and they are
+        // the largest part of an idle node's work.
+        o.MinProbeTimeout = o.ProbeTimeout;
         o.NumMissedProbesLimit = 3;
         o.TableRefreshTimeout = TimeSpan.FromSeconds(5);
         o.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);

@@ -4,6 +4,7 @@ using OrleansKv.Engine;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Hosting.Backups;
 
@@ -18,7 +19,7 @@ internal sealed class NodeBackups
     /// </summary>
     private const string LastKey = "membership/.backup";
 
-    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private const int TickMilliseconds = 1000;
 
     /// <summary>
     /// The age at which the last backup counts as overdue on a node without a schedule: a week and a day.
@@ -84,7 +85,7 @@ internal sealed class NodeBackups
         while (true)
         {
             await Task.Run(work, stop);
-            await Task.Delay(Tick, _time, stop);
+            await Task.Delay(SharedTick.Align(TickMilliseconds, _time), _time, stop);
         }
     }
 
