@@ -247,7 +247,11 @@ public sealed class Batch
         if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
 
         // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
-        if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+        // A failure on an overdue value is marked, because the batch may end with another entry (rule R25).
+        if (!change.Condition.Holds(Entry))
+            return (
+                new WriteResult.ConditionFailed(Entry.RevisionOfValue) { IsOverdue = change.FindsOverdue(Entry) },
+                null);
 
         // The expiry may come from a row that was never chosen, or from a lease that was renewed since. Only the very
         // time that was found overdue proves that this value has expired (rule R25).

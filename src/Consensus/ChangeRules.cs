@@ -8,11 +8,15 @@ public static class ChangeRules
 
     /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
     public static bool BuildsOnOverdueValue(this Change change, Entry entry) =>
-        change.BuildsOnValue && !change.ProposedAt.IsNone && entry.IsOverdue(change.ProposedAt.Milliseconds);
+        change.BuildsOnValue && change.FindsOverdue(entry);
+
+    /// <summary>Whether the value was overdue when the change was proposed. False without that time.</summary>
+    internal static bool FindsOverdue(this Change change, Entry entry) =>
+        !change.ProposedAt.IsNone && entry.IsOverdue(change.ProposedAt.Milliseconds);
 
     /// <summary>
-    /// Whether a change was refused only because the value was overdue, although its condition held. If a later change
-    /// of the same batch replaced that value, nothing is left to expire and the change is judged again.
+    /// Whether a change was refused because of an overdue value. If a later change of the same batch replaced that
+    /// value, nothing is left to expire and the change is judged again.
     /// </summary>
     public static bool MetOverdue(this WriteResult result) => result is WriteResult.ConditionFailed { IsOverdue: true };
 

@@ -129,6 +129,17 @@ public sealed class BatchTests
         Assert.False((entry with { Value = null }).IsOverdue(long.MaxValue));
     }
 
+    /// <remarks>Rule R25. The batch ends with a tombstone, so only the result can tell the caller.</remarks>
+    [Theory]
+    [InlineData(99, false), InlineData(100, true)]
+    public void A_condition_that_fails_on_an_overdue_value_says_so_if_its_batch_deletes_it(long now, bool isOverdue)
+    {
+        var create = Change.Set(Notation.Id("a"), X, Condition.Absent) with { AsOf = now };
+        var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(create, 0), Delete("b", 1)]);
+        Assert.True(batch.Entry.IsTombstone);
+        Assert.Equal(isOverdue, Assert.IsType<WriteResult.ConditionFailed>(batch.Items[0].Result).MetOverdue());
+    }
+
     private static Proposal Set(string id, Condition condition = default, uint print = 0) =>
         new(new Change(Notation.Id(id), X, condition, 0, print), 0);
 

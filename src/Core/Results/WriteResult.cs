@@ -27,8 +27,8 @@ public abstract record WriteResult
     public sealed record ConditionFailed(long? Revision) : WriteResult
     {
         /// <summary>
-        /// Whether the condition held, but on a value past its expiry. The node then expires the value and evaluates
-        /// the change again (rule R19).
+        /// Whether the change met a value past its expiry. The node then expires the value and evaluates the change
+        /// again (rules R19 and R25).
         /// </summary>
         internal bool IsOverdue { get; init; }
     }

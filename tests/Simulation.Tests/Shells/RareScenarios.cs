@@ -11,6 +11,7 @@ internal static class RareScenarios
     {
         ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, AFetchIsInterrupted, ARepairIsInterrupted,
         AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport, TheComparingNodeIsDamaged,
+        ACreateMeetsAnOverdueValue,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -42,6 +43,20 @@ internal static class RareScenarios
         Expect("21", s.Get(s.X), "the sum");
 
         void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
+    }
+
+    /// <summary>A delete shares the batch of the create, so that batch ends without the value (rule R25).</summary>
+    private static void ACreateMeetsAnOverdueValue(TransactionScript s)
+    {
+        Change[] changes =
+        [
+            s.World.NewPut() with { ExpiresAt = 1 },
+            s.World.NewPut() with { Condition = Condition.Absent },
+            Change.Delete(s.World.NewId()),
+        ];
+        var results = s.Do(s.A, host => Task.WhenAll(
+            changes.Select(change => host.Operations.Keys.ChangeAsync(s.X, change, host.Cluster.Clock.Deadline))));
+        Expect(true, results[1] is WriteResult.Committed, $"the create ends as {results[1]}");
     }
 
     /// <summary>Its own copy is the first that it compares, and no other node compares after it (rule R54).</summary>

@@ -52,7 +52,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             change = cluster.RetryLog.WithoutDoubtfulDate(change);
 
             // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19).
-            if (change.BuildsOnValue) change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
+            if (change.BuildsOnValue || change.Condition.Kind != ConditionKind.Always)
+                change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
             var (result, chosen) = proposed;
             if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
