@@ -48,6 +48,25 @@ public sealed class ExpiryModelTests
     public void A_delete_may_find_an_overdue_value() => Assert.True(
         Linearizability.Holds([Lease, new(Delete, 500, 501, Outcome.Committed, Condition.Exists, Revision: 2)]));
 
+    [Theory]
+    [InlineData(Increment), InlineData(Append), InlineData(Touch)]
+    public void No_change_builds_on_an_overdue_value(OperationKind kind)
+    {
+        var next = new Operation(kind, 140, 150, Outcome.Committed, Condition.Exists, Value: 8, Revision: 2, By: 1);
+        Assert.True(Linearizability.Holds([Lease, next]));
+        Assert.False(Linearizability.Holds([Lease, next with { Invoked = 141 }]));
+    }
+
+    [Theory]
+    [InlineData(140, true), InlineData(141, false)]
+    public void An_overdue_value_fails_no_condition(int time, bool holds) => Assert.Equal(
+        holds, Linearizability.Holds([Lease, new(Put, time, 150, Outcome.ConditionFailed, Condition.Absent, 8, 1)]));
+
+    [Theory]
+    [InlineData(199, false), InlineData(200, true), InlineData(201, false)]
+    public void A_time_of_expiry_is_shown_as_it_was_sent(long shown, bool holds) => Assert.Equal(
+        holds, Linearizability.Holds([Lease with { TimeToLive = Ttl with { Until = 200 } }, Found(30, shown)]));
+
     [Fact]
     public void Wrong_clocks_end_only_a_value_that_has_an_expiry()
     {

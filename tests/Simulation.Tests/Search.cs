@@ -14,9 +14,6 @@ internal sealed class Search(
     Func<int, string?, string?> explain,
     Action<ISimulation>? ended = null)
 {
-    /// <summary>It gives whole hosts three voters, with crashes, pauses and partitions.</summary>
-    private const int FirstUsualSeed = 16;
-
     /// <summary>Neighboring seeds draw similar plans: 1 to 15 all have the network that loses most.</summary>
     private const int Stride = 23;
 
@@ -57,7 +54,7 @@ internal sealed class Search(
         var threads = TestKit.Effort.Of(usually: 1, inLongRuns: Environment.ProcessorCount);
         Parallel.For(0, count, new() { MaxDegreeOfParallelism = threads }, (i, loop) =>
         {
-            var seed = Seeds.AreChosen ? first + i : FirstUsualSeed + (i * Stride);
+            var seed = Seeds.AreChosen ? first + i : ShellPlan.FirstUsualSeed + (i * Stride);
             if (!Try(seed, theme)) loop.Stop();
         });
         Report.Line($"{what}, {theme ?? "mixed"}: {this}");

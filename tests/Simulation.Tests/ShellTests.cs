@@ -20,6 +20,12 @@ public sealed class ShellTests
     public void Whole_hosts_keep_every_promise_in_a_seed_of_each_theme(string theme) =>
         Search.OfHosts().Run(theme, usually: 1, inLongRuns: 1);
 
+    /// <summary>One seed has too few expiries to reach every path that carries them.</summary>
+    [Theory]
+    [InlineData("leases", 2), InlineData("overdue", 4), InlineData("transaction-leases", 2)]
+    public void Values_expire_on_time_in_the_theme(string theme, int seeds) =>
+        Search.OfHosts().Run(theme, usually: seeds, inLongRuns: seeds);
+
     /// <summary>Half of the seeds are mixed ones.</summary>
     [SoakFact, Trait("OnRequest", "soak")]
     public void Whole_hosts_keep_every_promise_for_the_chosen_duration() =>

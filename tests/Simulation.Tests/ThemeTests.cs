@@ -25,6 +25,7 @@ public sealed class ThemeTests
     [InlineData("lists", 5, 600), InlineData("cleared-lists", 5, 600), InlineData("pages", 5, 600)]
     [InlineData(ValueChanges.Theme, 5, 300), InlineData("watches", 4, 1000)]
     [InlineData("full-watches", 4, 300), InlineData("leases", 3, 300), InlineData("stranded-clears", 4, 300)]
+    [InlineData("overdue", 6, 300), InlineData("watched-leases", 2, 100)]
     public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
         Search.OfHosts().Run(theme, usually, inLongRuns);
 

@@ -59,6 +59,35 @@ internal sealed class History(SimulatedWorld world)
                 attempt.Settle(world.Stamp());
     }
 
+    /// <summary>
+    /// Whether the requests so far explain the expiry that a watch or a backup shows with a value. It must come from
+    /// the put of that value, unless the key also gets other kinds of change.
+    /// </summary>
+    /// <param name="shown">In the time of the history.</param>
+    public bool MayExpireAt(Key key, Value value, long shown)
+    {
+        // Refused changes count too: a backup may have a value that only a minority has stored (rule R82).
+        var writes = _attempts.FindAll(a => a.Key == key && a.Change is { IsDelete: false });
+        if (writes.TrueForAll(a => a.Kind == OperationKind.Put)) writes.RemoveAll(a => !value.Equals(a.Change!.Value));
+        var now = world.Stamp();
+        return writes.Exists(a => Expiry.MayShow(a.TimeToLive?.Between(a.Invoked, now), shown));
+    }
+
+    /// <summary>Whether a client's delete may have produced this revision.</summary>
+    public bool MayBeDeletedAt(Key key, long revision) => ChangesOf(key).Any(a => a.Change!.IsDelete
+        && (a.Outcome == Outcome.Unknown || (a.Outcome == Outcome.Committed && a.Revision >= revision)));
+
+    /// <summary>Whether the end of a time to live that a client has sent may have produced this revision.</summary>
+    public bool MayHaveExpiredAt(Key key, long revision)
+    {
+        if (ChangesOf(key).Any(a => a.Outcome == Outcome.Committed && a.Revision == revision)) return false;
+        var now = world.Stamp();
+        return ChangesOf(key).Any(a => a.TimeToLive?.Between(a.Invoked, now).DueAt < now);
+    }
+
+    private IEnumerable<Attempt> ChangesOf(Key key) =>
+        _attempts.Where(a => a.Key == key && a is { Change: not null, IsVoid: false });
+
     /// <summary>A clear is in the history of every key but those of the store itself (rule R50).</summary>
     private IEnumerable<Attempt> AttemptsAt(Key key) =>
         _attempts.Where(a => (a.Key is { } own ? own == key : !key.IsSystem) && !a.IsVoid);

@@ -1,8 +1,10 @@
 using OrleansKv.Consensus;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Snapshots;
 using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Aging;
 using OrleansKv.Simulation.Shells;
 
@@ -11,7 +13,7 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>The controls of the model: faults that random seeds must find in the clients' answers alone.</summary>
 internal static class ModelMutants
 {
-    public static IEnumerable<Mutant> All => [.. OfLostWrites, .. OfTimesToLive];
+    public static IEnumerable<Mutant> All => [.. OfLostWrites, .. OfWrongAnswers, .. OfTimesToLive];
 
     private static IEnumerable<Mutant> OfLostWrites =>
     [
@@ -26,6 +28,17 @@ internal static class ModelMutants
         Seen("a backup leaves out the keys that are locked", "transaction-backups",
             new Edit(typeof(SnapshotMerge), "ResolveAsync", "return slot.Resolve(key, locked);",
                 "return locked with { Value = null, Lock = null };")),
+    ];
+
+    private static IEnumerable<Mutant> OfWrongAnswers =>
+    [
+        Again("a quorum read believes one replica", "stranded"),
+        Again("a condition on the value holds for every value", ValueChanges.Theme),
+        Again("a retried increment adds again", "repeats"),
+        Again("among random transactions, a get ignores a lock", "transactions"),
+        Again("a page believes its own replica", "pages"),
+        Seen("a change that was sent times out as not applied", "stranded", new Edit(
+            typeof(Proposal), "Abandon", "new WriteResult.Unknown(reason)", "new WriteResult.NotApplied(reason)")),
     ];
 
     private static IEnumerable<Mutant> OfTimesToLive =>
@@ -49,13 +62,38 @@ internal static class ModelMutants
             new Edit(typeof(TransactionRules), "Writes", "update.Expiry.Milliseconds", "0")),
         Seen("values expire early among transactions", "transaction-leases",
             new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 60_000")),
+        Seen("a change builds on an overdue value", "overdue",
+            new Edit(typeof(Batch), "Decide", "change.BuildsOnOverdueValue(Entry)", "Entry.Revision < 0")),
+        Seen("an overdue value keeps a key from being created", "overdue", new Edit(
+            typeof(KeyOperations), "ChangeAsync", "if (OverdueEntry(proposed)",
+            "if (change.Condition.Kind == ConditionKind.Absent) return result; if (OverdueEntry(proposed)")),
+        Seen("a touch never shortens a time to live", "leases", Rule(
+            "new(entry.Value, change.Expiry,",
+            "new(entry.Value, !change.Expiry.IsNone && entry.ExpiresAt > change.ExpiresAt ? new(entry.ExpiresAt)"
+            + " : change.Expiry,")),
+        Seen("a retry loses its time to live", "overdue", new Edit(
+            typeof(KeyOperations), "ChangeAsync", "Stamped(change, now)",
+            "Stamped(change.IsRetry ? change with { TimeToLive = default } : change, now)")),
+        Seen("a forwarded change loses its time of expiry", "leases",
+            new Edit(typeof(ChangeCodec), "Write", "change.Expiry.Milliseconds", "0")),
+        Seen("a backup drops the expiry of a locked key", "transaction-leases", new Edit(
+            typeof(SnapshotMerge), "ResolveAsync", "slot.Resolve(key, locked)",
+            "slot.Resolve(key, locked) with { ExpiresAt = 0 }")),
+        Seen("a watch reports an expiry as a delete", "watched-leases",
+            new Edit(typeof(WatchCursor), "NewEvent", "WatchKind.Expire", "WatchKind.Delete")),
+    ];
+
+    private static IEnumerable<Mutant> Others =>
+    [
+        .. StrandedMutants.All, .. AgingMutants.All, .. ReplicationMutants.Written, .. Readings.Mutants,
+        .. TransactionMutants.BySeeds, .. SnapshotMutants.All,
     ];
 
     private static Edit Rule(string from, string to) => new(typeof(ChangeRules), "Apply", from, to);
 
     /// <summary>The edits of another control, which a scenario or the witness catches.</summary>
     private static Mutant Again(string name, string theme) =>
-        Seen(name, theme, StrandedMutants.All.Concat(AgingMutants.All).Single(mutant => mutant.Name == name).Edits);
+        Seen(name, theme, Others.Single(mutant => mutant.Name == name).Edits);
 
     private static Mutant Seen(string name, string theme, params Edit[] edits) => new($"model: {name}", 100, edits)
     {

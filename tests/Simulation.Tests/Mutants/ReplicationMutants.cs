@@ -31,6 +31,8 @@ internal static class ReplicationMutants
         .. WatchMutants.All,
         .. AgingMutants.All,
         .. ModelMutants.All,
+        Rare("a condition fails on an overdue value that its batch removes", "ACreateMeetsAnOverdueValue",
+            new(typeof(Batch), "Decide", "change.FindsOverdue(Entry)", "false")),
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",
@@ -57,7 +59,7 @@ internal static class ReplicationMutants
     private static Mutant Rare(string name, string scenario, Edit edit) =>
         new(name, 1, edit) { Check = typeof(Shells.RareScenarios).FullName!, Theme = scenario };
 
-    private static IEnumerable<Mutant> Written =>
+    public static IEnumerable<Mutant> Written =>
     [
         new("a host answers before its sync", 50, new Edit(
             typeof(Replication.Replicas.Replica), "CommitBatch",

@@ -6,6 +6,11 @@ namespace OrleansKv.Simulation.Shells;
 /// <summary>What one seed makes of cluster, network and clients. Times are milliseconds.</summary>
 internal sealed record ShellPlan(int Seed)
 {
+    /// <summary>
+    /// The only seed of most themes in the first tier: three voters, crashes, pauses, partitions and times to live.
+    /// </summary>
+    public const int FirstUsualSeed = 16;
+
     public int Voters { get; init; } = 3;
     public int Keys { get; init; } = 1;
 
@@ -78,6 +83,12 @@ internal sealed record ShellPlan(int Seed)
     /// </summary>
     public long? LongestPing { get; init; }
 
+    /// <summary>Whether the last node is down until the cluster heals.</summary>
+    public bool HasDeadNode { get; init; }
+
+    /// <summary>Whether the loops that read the disk, such as the expirer, wait until the cluster heals.</summary>
+    public bool StallsBackground { get; init; }
+
     /// <summary>How often a node goes away with writes that only it has stored.</summary>
     public int Strandings { get; init; }
 
@@ -148,6 +159,12 @@ internal sealed record ShellPlan(int Seed)
     public double Read { get; init; } = 0.3;
     public double Expiring { get; init; }
 
+    /// <summary>The share of times to live that outlast the run, unless a later change shortens them.</summary>
+    public double LongLived { get; init; }
+
+    /// <summary>The share of expiring changes that name a time instead of a duration.</summary>
+    public double AbsoluteExpiry { get; init; }
+
     /// <summary>How often the disk of the last node becomes full, or gets room again; 0: never.</summary>
     public long FullEvery { get; init; }
 
@@ -166,23 +183,32 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>The share of changes that build on the value they find: increments, and some touches.</summary>
     public double Building { get; init; }
 
+    /// <summary>The share of touches among those changes.</summary>
+    public double Touching { get; init; } = 0.2;
+
     /// <summary>The changes are <see cref="ValueChanges"/>.</summary>
     public bool IsOnValues { get; init; }
 
     /// <summary>Whether latencies, backlogs and prepares are judged while a fault lasts.</summary>
     public bool DemandsProgress { get; init; }
 
-    /// <summary>A time to live with the precision that the manual promises under this plan; null for 0.</summary>
-    public TimeToLive? TimeToLiveOf(long milliseconds)
+    /// <summary>The precision of expiries that the manual promises under this plan.</summary>
+    public ClockBounds Precision
     {
-        if (milliseconds == 0) return null;
-        if (MostClocksAreWrong) return new(0, ClockBounds.None);
+        get
+        {
+            if (MostClocksAreWrong) return ClockBounds.None;
 
-        // One more millisecond, because the history has finer times than the clocks.
-        const long Early = (ClockSkew + 1) * ClockBounds.Millisecond;
-        var late = ClockError == 0 ? Early + (LongestPing * ClockBounds.Millisecond) : null;
-        return new(milliseconds * ClockBounds.Millisecond, new(Early, late ?? ClockBounds.Unbounded));
+            // One more millisecond, because the history has finer times than the clocks.
+            const long Early = (ClockSkew + 1) * ClockBounds.Millisecond;
+            var late = ClockError == 0 ? Early + (LongestPing * ClockBounds.Millisecond) : null;
+            return new(Early, late ?? ClockBounds.Unbounded);
+        }
     }
+
+    /// <summary>A time to live as the model takes it; null for 0.</summary>
+    public TimeToLive? TimeToLiveOf(long milliseconds) =>
+        milliseconds == 0 ? null : new(MostClocksAreWrong ? 0 : milliseconds * ClockBounds.Millisecond, Precision);
 
     public static ShellPlan FromSeed(int seed)
     {
@@ -244,7 +270,7 @@ internal sealed record ShellPlan(int Seed)
         Delete = dice.Pick(0.05, 0.2, 0.4),
         Conditional = dice.Pick(0, 0.2, 0.5),
         Read = dice.Pick(0.1, 0.3, 0.5),
-        Expiring = dice.Pick(0, 0, 0.3),
+        Expiring = Math.Max(dice.Pick(0, 0, 0.3), seed == FirstUsualSeed ? 0.3 : 0),
         GiveUp = dice.Pick(0, 0, 0.2, 0.5),
         GoesBackward = dice.Chance(0.3),
         HasSystemKey = seed % 7 == 6,

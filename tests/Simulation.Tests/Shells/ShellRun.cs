@@ -83,6 +83,7 @@ internal sealed class ShellRun : ISimulation
             .ToList();
         var quiet = _world.Plan.TroubleAtOnce ? 0 : HealTime;
         _world.Loop.Run(quiet, () => _world.Nodes.All(n => n.Host is { IsReady: true }));
+        if (_world.Plan.HasDeadNode) _world.Nodes[^1].Crash();
         foreach (var client in clients) client.Start();
         _world.Transactions.Start();
         new ShellNemesis(_world).Start();

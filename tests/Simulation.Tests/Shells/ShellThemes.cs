@@ -30,7 +30,9 @@ internal static class ShellThemes
             ["stranded"] = Stranded,
             ["stranded-clears"] = plan => Stranded(plan) with { StrandsClears = true, Strandings = 1 },
             ["leases"] = Leases,
-            ["transaction-leases"] = plan => Transactions(Leases(plan)),
+            ["overdue"] = Overdue,
+            ["transaction-leases"] = plan => Transactions(Leases(plan)) with { BackupEvery = 200 },
+            ["watched-leases"] = plan => Leases(plan) with { Watchers = 2, Keys = 12, Building = 0, Delete = 0.2 },
             ["repeats"] = Repeats,
             ["repeats-and-erasing"] = RepeatsAndErasing,
             ["repeats-and-steps"] = RepeatsAndSteps,
@@ -75,8 +77,36 @@ internal static class ShellThemes
         Read = 0.5,
         Delete = 0.05,
         Expiring = 0.6,
+        LongLived = 0.25,
+        AbsoluteExpiry = 0.3,
         Building = 0.5,
+        Touching = 0.5,
+        Conditional = 0.3,
         Impostor = 0,
+    };
+
+    /// <summary>
+    /// Changes meet values that are long overdue, because no expirer runs. One node is down, so what clients send to it
+    /// takes effect as a retry. Half of the seeds have the operations on text, such as appends.
+    /// </summary>
+    private static ShellPlan Overdue(ShellPlan plan) => Leases(plan) with
+    {
+        StallsBackground = true,
+        HasDeadNode = true,
+        IsOnValues = plan.Seed % 2 == 1,
+        Voters = 3,
+        Keys = 12,
+        Clients = 8,
+        Read = 0.3,
+        List = 0,
+        Conditional = 0.5,
+        Retry = 1,
+        RetriesHaveAges = true,
+        Hedge = 0,
+        Strandings = 0,
+        LosesDisk = false,
+        GoesBackward = false,
+        Timing = Healthy(plan).Timing with { Operation = 300 },
     };
 
     /// <summary>Right clocks and no faults, so that the bounds on times to live are tight.</summary>

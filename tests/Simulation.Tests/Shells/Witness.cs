@@ -14,6 +14,7 @@ internal sealed class Witness(ShellWorld world)
     private readonly Dictionary<(Key, long Revision), HashSet<Entry>> _seen = [];
     private readonly HashSet<(Key, OperationId)> _expired = [];
     private readonly Dictionary<OperationId, long> _livesUntil = [];
+    private readonly Dictionary<OperationId, long> _absoluteExpiries = [];
     private readonly HashSet<OperationId> _keepingExpiry = [];
     private readonly Dictionary<OperationId, int> _requests = [];
     private readonly Aging.ErasureWitness _erasures = new(world, world.Plan.Timing.Grace);
@@ -40,6 +41,7 @@ internal sealed class Witness(ShellWorld world)
     {
         _requests[change.Id] = _requests.GetValueOrDefault(change.Id) + 1;
         if (change.Ttl != 0) _livesUntil.TryAdd(change.Id, world.EarliestClock + change.Ttl);
+        if (change.ExpiresAt != 0) _absoluteExpiries[change.Id] = change.ExpiresAt;
         if (change.Kind is ChangeKind.Increment or ChangeKind.Append) _keepingExpiry.Add(change.Id);
     }
 
@@ -235,8 +237,8 @@ internal sealed class Witness(ShellWorld world)
 
     /// <summary>
     /// Whether the value at an earlier revision of the entry is overdue. A value that is written and expired in one
-    /// accept reaches no disk. Its expiry then shows in an earlier accept of the same change, which was not chosen, or
-    /// in the value whose expiry the change kept.
+    /// accept reaches no disk. Its expiry then shows in the request, in an earlier accept of the same change, which was
+    /// not chosen, or in the value whose expiry the change kept.
     /// </summary>
     private bool WasOverdue(Key key, Entry entry, long revision)
     {
@@ -244,6 +246,7 @@ internal sealed class Witness(ShellWorld world)
         foreach (var change in entry.Applied)
         {
             if (change.Revision != revision) continue;
+            if (_absoluteExpiries.TryGetValue(change.Id, out var expiry) && expiry <= world.LatestClock) return true;
             return Accepted(key).Any(other => other.Find(change.Id)?.Revision == other.Revision && IsOverdue(other))
                 || (_keepingExpiry.Contains(change.Id) && WasOverdue(key, entry, revision - 1));
         }

@@ -6,8 +6,16 @@ namespace OrleansKv.TestKit.Histories;
 /// <param name="Duration">In microseconds.</param>
 public sealed record TimeToLive(long Duration, ClockBounds Clocks)
 {
+    /// <summary>The time of expiry, if the client has sent that instead of a duration.</summary>
+    public long? Until { get; init; }
+
     /// <summary>The expiry of a write that was first sent at one time, and had taken effect by another.</summary>
-    public Expiry Between(long sent, long appliedBy) => new(
+    public Expiry Between(long sent, long appliedBy) =>
+        Until is { } time ? new(time, time, Clocks) : CountedFrom(sent, appliedBy);
+
+    public override string ToString() => Until is { } time ? $"until {time}" : $"for {Duration}";
+
+    private Expiry CountedFrom(long sent, long appliedBy) => new(
         Clocks.Early == Unbounded ? -Unbounded : sent + Duration - Clocks.Early,
         Clocks.Late == Unbounded || appliedBy == long.MaxValue ? Unbounded : appliedBy + Duration + Clocks.Late,
         Clocks);
@@ -27,9 +35,16 @@ public sealed record Expiry(long Earliest, long Latest, ClockBounds Clocks)
     /// <summary>Whether a linearizable read may find the value, and show this time of expiry.</summary>
     /// <param name="expiry">Null if the value has none.</param>
     /// <param name="invoked">When the read was sent.</param>
-    public static bool AllowsRead(Expiry? expiry, long invoked, long shown) => expiry is null
-        ? shown == Never
-        : expiry.Earliest <= shown && shown <= expiry.Latest && invoked <= shown + expiry.Clocks.Late;
+    public static bool AllowsRead(Expiry? expiry, long invoked, long shown) =>
+        MayShow(expiry, shown) && (expiry is null || invoked <= shown + expiry.Clocks.Late);
+
+    /// <summary>Whether this may be the value's time of expiry, even if it has passed.</summary>
+    /// <param name="expiry">Null if the value has none.</param>
+    public static bool MayShow(Expiry? expiry, long shown) =>
+        expiry is null ? shown == Never : expiry.Earliest <= shown && shown <= expiry.Latest;
+
+    /// <summary>Whether every node must take the value for overdue at this time.</summary>
+    public bool HasPassed(long time) => time > Latest + Clocks.Late;
 
     /// <summary>The expiry after a read has shown it. All later reads must show the same.</summary>
     public Expiry Exactly(long shown) => Earliest == Latest ? this : this with { Earliest = shown, Latest = shown };

@@ -39,7 +39,7 @@ public sealed record Operation(
         var condition = Condition == default ? "" : $" if {Condition.Kind} {Condition.Revision + Expected}";
         var created = Created ? " created" : "";
         var by = By == 0 ? "" : $" by {By}";
-        var ttl = TimeToLive is null ? "" : $" for {TimeToLive.Duration}";
+        var ttl = TimeToLive is null ? "" : $" {TimeToLive}";
         var until = ExpiresAt == Expiry.Never ? "" : $" until {ExpiresAt}";
         return $"[{Invoked} {end}] {Kind}{by} v{Value}{ttl}{condition}: {Outcome} at {Revision}{created}{until}";
     }

@@ -36,6 +36,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         (OperationKind.Clear, _) => new(0, Revision, false),
         (OperationKind.Get, Outcome.Absent) => Value == 0 ? this : null,
         (OperationKind.Get, Outcome.Found) => Find(o),
+        _ when MustMissOverdueValue(o) && Expiry?.HasPassed(o.Invoked) is true => null,
         (_, Outcome.ConditionFailed) => Refuse(o),
         (_, Outcome.Committed) => Change(o)?.With(ExpiryAfter(o, latest)),
         (_, Outcome.Unknown or Outcome.Settled) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
@@ -58,7 +59,15 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
         return new(Value, revision, true, Expiry);
     }
 
-    /// <summary>Only a read must miss an overdue value. A delete or a condition may still find it.</summary>
+    /// <summary>
+    /// An overdue value fails no condition, and no change builds on it. A put or a delete may still find it, also with
+    /// <c>If-Match</c> (docs/changes.md, Where the interfaces differ). Unanswered changes are exempt, because the
+    /// search lets equal ones stand in for each other, whenever they were sent.
+    /// </summary>
+    private static bool MustMissOverdueValue(Operation change) =>
+        change is { Outcome: Outcome.ConditionFailed }
+            or { Outcome: Outcome.Committed, Kind: not (OperationKind.Put or OperationKind.Delete) };
+
     private RegisterState? Find(Operation read)
     {
         if (Value == 0 || Value != read.Value || !Expiry.AllowsRead(Expiry, read.Invoked, read.ExpiresAt)) return null;

@@ -33,6 +33,6 @@ public sealed class Transcribed(long invoked)
         .. Reads.Select(read => $"{read.Key}=={read.Value ?? "-"}"),
         .. Excluded.Select(read => $"{read.Key}!={read.Value ?? "-"}"),
         .. Writes.Select(write => $"{write.Key}:={write.Value ?? "-"}"),
-        .. TimesToLive.Select(ttl => $"({ttl.Key} for {ttl.Value.Duration})"),
+        .. TimesToLive.Select(ttl => $"({ttl.Key} {ttl.Value})"),
         .. ExpiresAt.Where(at => at.Value != Expiry.Never).Select(at => $"({at.Key} until {at.Value})")]);
 }

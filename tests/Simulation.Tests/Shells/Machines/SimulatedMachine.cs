@@ -26,6 +26,17 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
         process.Schedule(varies ? world.Dice.Between(0, 2 * world.Plan.SyncTime) : node.Disk.ReadTime, work);
     }
 
+    public async Task RunInBackground(Func<Task> loop)
+    {
+        while (world.Plan.StallsBackground && !world.IsCalm)
+        {
+            var pause = new TaskCompletionSource();
+            process.Schedule(100, pause.SetResult);
+            await pause.Task;
+        }
+        await loop();
+    }
+
     public IReplicaLink Local(IReplicaLink link) => new WatchedLink(link, (request, reply) =>
     {
         if (!process.IsOver) world.Witness.Answered(node, request, reply);

@@ -11,6 +11,9 @@ internal sealed class ShellClient(ShellWorld world, int number)
     /// </summary>
     private const int Step = 2_000_000;
 
+    /// <summary>Milliseconds to live that outlast a run. The expiry stays below <see cref="Step"/>.</summary>
+    private const int LongLife = 500_000;
+
     private readonly ShellRequests _ask = new(world);
     private readonly Dictionary<Key, long> _seen = [];
     private int _left = world.Plan.OperationsPerClient;
@@ -98,7 +101,7 @@ internal sealed class ShellClient(ShellWorld world, int number)
         if (world.Plan.IsOnValues)
         {
             var drawn = world.History.Values.Next(key, id, ++_value, condition);
-            return drawn.IsDelete ? drawn : drawn with { Ttl = NewTtl() };
+            return drawn.IsDelete ? drawn : Expiring(drawn, NewTtl());
         }
         if (world.Dice.Chance(world.Plan.Delete))
         {
@@ -109,12 +112,20 @@ internal sealed class ShellClient(ShellWorld world, int number)
         var change = world.Dice.Chance(world.Plan.Building)
             ? Build(id, condition)
             : Change.Set(id, Attempt.ValueOf(++_value), condition);
-        return change with { Fingerprint = 7, Ttl = ttl, IsBulk = _value % 2 == 0 };
+        return Expiring(change, ttl) with { Fingerprint = 7, IsBulk = _value % 2 == 0 };
     }
 
-    private long NewTtl() => world.Dice.Chance(world.Plan.Expiring) ? world.Dice.Around(400) : 0;
+    private long NewTtl()
+    {
+        if (!world.Dice.Chance(world.Plan.Expiring)) return 0;
+        return world.Dice.Chance(world.Plan.LongLived) ? LongLife : world.Dice.Around(400);
+    }
 
-    private Change Build(OperationId id, Condition condition) => world.Dice.Chance(0.2)
+    private Change Expiring(Change change, long ttl) => ttl > 0 && world.Dice.Chance(world.Plan.AbsoluteExpiry)
+        ? change with { ExpiresAt = world.LatestClock + ttl }
+        : change with { Ttl = ttl };
+
+    private Change Build(OperationId id, Condition condition) => world.Dice.Chance(world.Plan.Touching)
         ? Change.Touch(id, 0, condition.Kind == ConditionKind.Revision ? condition.Revision : null)
         : Change.Increment(id, Step, condition);
 

@@ -91,6 +91,21 @@ internal sealed class ShellBackups(ShellWorld world)
         backup.IsComplete = true;
         if (world.Plan.TransactionClients > 0) CheckTransactions(backup);
         else CheckKeys(backup);
+        foreach (var saved in backup.Entries.Values.Where(saved => !HasItsExpiry(saved)))
+            world.Fail(new(saved.Key, $"backup {backup.Began} has revision {saved.Revision} with a wrong expiry"));
+    }
+
+    /// <summary>Whether a client has asked for the expiry with which the value was saved.</summary>
+    private bool HasItsExpiry(BackupItem.Entry saved)
+    {
+        var shown = world.TimeOf(saved.ExpiresAt);
+        if (world.Plan.TransactionClients == 0 || world.Stranding.Keys.Contains(saved.Key))
+            return world.History.MayExpireAt(saved.Key, saved.Value, shown);
+        var (key, value) = (saved.Key.Text, TransactionHistory.TextOf(saved.Value));
+
+        // A value without a writer is from an attempt that failed afterward (see TransactionHistory.Removals).
+        return world.Transactions.All.Where(request => request.Writes.GetValueOrDefault(key) == value).All(writer =>
+            Expiry.MayShow(writer.TimesToLive.GetValueOrDefault(key)?.Between(writer.Invoked, world.Stamp()), shown));
     }
 
     /// <summary>

@@ -72,6 +72,8 @@ internal sealed class ShellWatcher(ShellWorld world)
         world.Note(told.Key, $"a watcher receives {told.Kind} {told.Revision}, {told.Token}");
         (_token, _heard) = (told.Token, world.Loop.Now);
         _keys.Receive(told);
+        if (!IsExplained(told))
+            world.Fail(new(told.Key, $"no request explains the event {told.Kind} at revision {told.Revision}"));
         if (told is { Key: { } shown, Value: { } value }) world.Shown(shown, told.Revision, value);
         if (told.Kind == WatchKind.Ready)
             foreach (var key in world.ClientKeys)
@@ -79,6 +81,16 @@ internal sealed class ShellWatcher(ShellWorld world)
                     Read(key, _keys);
         if (_unread.Count == 0 && !world.IsCalm && world.Dice.Chance(0.3)) world.Watchers.Add(Twin());
     }
+
+    /// <summary>Whether the clients' requests explain the kind of an event, and the expiry that it shows.</summary>
+    private bool IsExplained(WatchEvent told) => told switch
+    {
+        { Kind: WatchKind.Put, Key: { } key, Value: { } value } =>
+            world.History.MayExpireAt(key, value, world.TimeOf(told.ExpiresAt?.ToUnixTimeMilliseconds())),
+        { Kind: WatchKind.Delete, Key: { } key } => world.History.MayBeDeletedAt(key, told.Revision),
+        { Kind: WatchKind.Expire, Key: { } key } => world.History.MayHaveExpiredAt(key, told.Revision),
+        _ => true,
+    };
 
     /// <summary>What was there before the watch, a client reads once the watch is ready.</summary>
     private void Read(Key key, WatchedKeys keys)
