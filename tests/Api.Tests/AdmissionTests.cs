@@ -52,7 +52,7 @@ public sealed class AdmissionTests
     }
 
     [Fact, Tier(2)]
-    public async Task A_burst_of_listings_waits_for_the_slots()
+    public async Task A_burst_of_listings_waits_for_the_permits()
     {
         const int burst = 3 * EngineLimits.ParallelLists;
         await using var node = await ApiNode.StartAsync(_store, new FixedView(), new FakeTimeProvider(), _ => { });
@@ -61,7 +61,7 @@ public sealed class AdmissionTests
         for (var i = 0; i < burst; i++) _store.Pages.Enqueue(new([], null));
         var all = Enumerable.Range(0, burst).Select(_ => ListAsync()).ToList();
         await Poll.UntilAsync("all have arrived", () => node.Engine.Admission.Served == burst);
-        await Poll.UntilAsync("the slots are taken", () => _store.Begun == EngineLimits.ParallelLists);
+        await Poll.UntilAsync("the permits are taken", () => _store.Begun == EngineLimits.ParallelLists);
         resumed.SetResult();
         Assert.All(await Task.WhenAll(all), answer => answer.Is(200));
 

@@ -10,7 +10,7 @@ public sealed class TokenFileTests : IDisposable
     private readonly TempFolder _folder = new();
     private readonly FakeTimeProvider _time = new();
     private readonly List<string> _warnings = [];
-    private readonly FakeNode _node = new();
+    private readonly TokenHandler _node = new();
     private readonly HttpMessageInvoker _client;
 
     public TokenFileTests()
@@ -83,7 +83,7 @@ public sealed class TokenFileTests : IDisposable
         return $"{string.Join(' ', _node.Seen)} {response.StatusCode}";
     }
 
-    private sealed class FakeNode : HttpMessageHandler
+    private sealed class TokenHandler : HttpMessageHandler
     {
         public string Valid { get; set; } = "";
 

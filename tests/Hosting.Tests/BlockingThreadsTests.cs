@@ -20,7 +20,7 @@ public sealed class BlockingThreadsTests
     }
 
     [Fact]
-    public async Task A_thread_that_fails_to_start_loses_neither_its_work_nor_its_slot()
+    public async Task A_thread_that_fails_to_start_loses_neither_its_work_nor_its_permit()
     {
         var starts = 0;
         var threads = new BlockingThreads("test", maxThreads: 1)

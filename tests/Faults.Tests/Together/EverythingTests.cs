@@ -56,10 +56,4 @@ public sealed class EverythingTests(ITestOutputHelper output)
             }
         }
     }
-
-    private sealed class NetworkFactAttribute : TierFactAttribute
-    {
-        public NetworkFactAttribute() : base(2) =>
-            Skip = TestNetwork.Missing is { } why ? $"No test network: {why}." : null;
-    }
 }

@@ -61,8 +61,8 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
         var orleans = await ConnectAsync(
             client => client.UseGateways(_cluster['A'].Gateway),
             ClusterCertificates.OfClient(Certificates, Name, "web"));
-        await using Follower first = await Follower.StartAsync(http, "http"),
-            second = await Follower.StartAsync(orleans, "orleans");
+        await using FollowingClient first = await FollowingClient.StartAsync(http, "http"),
+            second = await FollowingClient.StartAsync(orleans, "orleans");
 
         // The removed nodes keep running, as they do on other machines.
         await _cluster.OkAsync("node add D E F --instead-of A B C --detach");
@@ -93,7 +93,7 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     /// <summary>Holds a lock and waits for it a second time, increments a key, and watches that key.</summary>
-    private sealed class Follower : IAsyncDisposable
+    private sealed class FollowingClient : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
         private readonly ConcurrentQueue<long> _seen = new();
@@ -107,16 +107,16 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
         private long _written;
         private TimeSpan _longest;
 
-        private Follower(IKeyValueClient client, string name, LockLease lease)
+        private FollowingClient(IKeyValueClient client, string name, LockLease lease)
         {
             (_client, _name, _lease) = (client, name, lease);
             _next = client.AcquireLockAsync(name, cancellationToken: _stop.Token);
             (_writing, _watching) = (Task.Run(WriteAsync), Task.Run(WatchAsync));
         }
 
-        public static async Task<Follower> StartAsync(IKeyValueClient client, string name)
+        public static async Task<FollowingClient> StartAsync(IKeyValueClient client, string name)
         {
-            var follower = new Follower(client, name, await client.AcquireLockAsync(name));
+            var follower = new FollowingClient(client, name, await client.AcquireLockAsync(name));
             await follower.ContinueAsync();
             follower._longest = TimeSpan.Zero;
             return follower;

@@ -55,13 +55,4 @@ public sealed class WrongGatewayTests(CommandLine kv) : IClassFixture<CommandLin
         builder.Services.AddOrleansKv(cluster => cluster.UseGateways(gateways));
         return builder.Build();
     }
-
-    private sealed class OneLog(ILogger log) : ILoggerProvider
-    {
-        public ILogger CreateLogger(string categoryName) => log;
-
-        public void Dispose()
-        {
-        }
-    }
 }

@@ -8,8 +8,8 @@ namespace OrleansKv.Processes;
 /// as before once it is over.
 /// </summary>
 [Tier(2)]
-public sealed class FloodTests(FloodTests.SmallCluster shared, ITestOutputHelper output)
-    : ClusterTest(output), IClassFixture<FloodTests.SmallCluster>
+public sealed class FloodTests(FloodTests.SmallHeapCluster shared, ITestOutputHelper output)
+    : ClusterTest(output), IClassFixture<FloodTests.SmallHeapCluster>
 {
     private const int Requests = 16;
     private const int Watchers = 2;
@@ -158,7 +158,7 @@ public sealed class FloodTests(FloodTests.SmallCluster shared, ITestOutputHelper
     }
 
     /// <summary>Nodes with low limits.</summary>
-    public sealed class SmallCluster : SharedCluster
+    public sealed class SmallHeapCluster : SharedCluster
     {
         protected override LocalCluster New()
         {

@@ -109,13 +109,4 @@ public sealed class OwnAuthorityTests(ITestOutputHelper output) : IAsyncLifetime
 
     private SslStreamCertificateContext ContextOf(string node) =>
         ClusterCertificates.OfNode(Folder, "prod", NodeId.Parse(node)).Current.Context;
-
-    private sealed class OneLog(ILogger log) : ILoggerProvider
-    {
-        public ILogger CreateLogger(string categoryName) => log;
-
-        public void Dispose()
-        {
-        }
-    }
 }

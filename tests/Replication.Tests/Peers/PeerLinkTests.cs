@@ -24,7 +24,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         Guid.NewGuid(), 1, [new(NodeId.Parse("A"), Guid.NewGuid()), new(NodeId.Parse("B"), Guid.NewGuid())]);
 
     private readonly string _address = FreePorts.NextAddress();
-    private readonly FakeNode _b = new("B");
+    private readonly FakeLocalNode _b = new("B");
     private readonly PeerServer _server;
     private PeerLink _link;
 
@@ -118,7 +118,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
     {
         var time = new TimerLog();
         await using var link = new PeerLink(
-            NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeNode("A"),
+            NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeLocalNode("A"),
             new(Ping: 200, Suspicion: 60_000), time, NullLogger.Instance);
         await _server.StartAsync();
         link.Start(NewLoops());
@@ -151,7 +151,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         using var http = new HttpClient { DefaultRequestHeaders = { { name, value } } };
         foreach (var path in new[] { PeerServer.HelloPath, PeerServer.StreamPath })
         {
-            using var hello = new ByteArrayContent(new FakeNode("A").Hello.Encode());
+            using var hello = new ByteArrayContent(new FakeLocalNode("A").Hello.Encode());
             using var response = await http.PostAsync($"http://{_address}{path}", hello).Soon();
             Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);
             Assert.Contains("not for browsers", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -245,7 +245,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         new(NodeId.Parse("A"), TimeProvider.System, NullLogger.Instance, e => Assert.Fail(e.Message));
 
     private PeerLink NewLink(ReplicationTiming timing) => new(
-        NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeNode("A"), timing,
+        NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeLocalNode("A"), timing,
         TimeProvider.System, NullLogger.Instance);
 
     /// <summary>On a busy machine, such a link also suspects a peer that answers.</summary>
@@ -310,7 +310,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
     private static PeerRequest.Changes Pull(long since) =>
         new(since, 1) { ConfigurationEpoch = Cluster.ConfigurationEpoch };
 
-    private sealed class FakeNode(string name) : ILocalNode
+    private sealed class FakeLocalNode(string name) : ILocalNode
     {
         public bool Holds { get; set; }
 

@@ -29,8 +29,8 @@ internal sealed partial class TracedDisk(string root)
         "trace=/^(open|mkdir|unlink|link|rename)(at2?)?$,/^(rmdir|write|pwrite64|ftruncate|fsync|fdatasync)$",
     ];
 
-    private readonly Node _root = new(isFolder: true);
-    private readonly Dictionary<int, (Node File, long Position)> _open = [];
+    private readonly Inode _root = new(isFolder: true);
+    private readonly Dictionary<int, (Inode File, long Position)> _open = [];
 
     /// <summary>The last number that the process has printed after "acknowledged ".</summary>
     public long Acknowledged { get; private set; } = -1;
@@ -59,7 +59,7 @@ internal sealed partial class TracedDisk(string root)
     /// <summary>The files that a crash would leave, by their relative paths; null stands for a folder.</summary>
     public List<(string Path, byte[]? Bytes)> After(Survives survives) => [.. Below(_root, "", survives)];
 
-    private static IEnumerable<(string, byte[]?)> Below(Node folder, string path, Survives survives)
+    private static IEnumerable<(string, byte[]?)> Below(Inode folder, string path, Survives survives)
     {
         foreach (var (name, node) in survives == Survives.SyncedBytesAndNames ? folder.SyncedNames : folder.Names)
         {
@@ -101,10 +101,10 @@ internal sealed partial class TracedDisk(string root)
         long Last() => long.Parse(arguments[^1], CultureInfo.InvariantCulture);
     }
 
-    private Node? Find(string path) => path[root.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries)
-        .Aggregate((Node?)_root, (folder, name) => folder?.Names.GetValueOrDefault(name));
+    private Inode? Find(string path) => path[root.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries)
+        .Aggregate((Inode?)_root, (folder, name) => folder?.Names.GetValueOrDefault(name));
 
-    private void Place(string path, Node? node)
+    private void Place(string path, Inode? node)
     {
         var names = Find(Path.GetDirectoryName(path)!)!.Names;
         if (node is null) names.Remove(Path.GetFileName(path));
@@ -123,7 +123,7 @@ internal sealed partial class TracedDisk(string root)
     private static partial Regex Hex();
 
     /// <summary>A file or a folder. Its arrays are replaced and never changed, so they identify a content.</summary>
-    private sealed class Node(bool isFolder)
+    private sealed class Inode(bool isFolder)
     {
         public bool IsFolder => isFolder;
 
@@ -131,9 +131,9 @@ internal sealed partial class TracedDisk(string root)
 
         public byte[] SyncedBytes { get; private set; } = [];
 
-        public SortedDictionary<string, Node> Names { get; } = [];
+        public SortedDictionary<string, Inode> Names { get; } = [];
 
-        public SortedDictionary<string, Node> SyncedNames { get; private set; } = [];
+        public SortedDictionary<string, Inode> SyncedNames { get; private set; } = [];
 
         public void Sync()
         {
