@@ -31,7 +31,8 @@ internal static partial class Log
     public static partial void Stranded(ILogger log);
 
     [LoggerMessage(756, LogLevel.Warning,
-        "The store is unavailable once this replica has stopped, and {Silos} other silos have not stopped")]
+        "The store is unavailable once this replica has stopped, and {Silos} other silos have not stopped. Start this "
+        + "silo again, or stop the others too")]
     public static partial void EndsMajority(ILogger log, int silos);
 
     [LoggerMessage(757, LogLevel.Warning,
@@ -39,7 +40,8 @@ internal static partial class Log
     public static partial void NotClosed(ILogger log, int seconds);
 
     [LoggerMessage(758, LogLevel.Warning,
-        "The host's ShutdownTimeout has expired, and this replica stops although other silos may still need it")]
+        "The host's ShutdownTimeout has expired, and this replica stops although other silos may still need it. Raise "
+        + "that timeout: docs/grain-state.md, Last states")]
     public static partial void LeavesOthers(ILogger log);
 
     [LoggerMessage(759, LogLevel.Warning,

@@ -127,7 +127,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     public Task Start(RedisCall call, long bytes)
     {
         var slot = new ReplySlot(this);
-        (call.Slot, slot.RequestBytes) = (slot, bytes);
+        (call.Memory, slot.RequestBytes) = (slot, bytes);
         List<Task>? earlier = null;
         var isOrdered = !call.Session.OrdersByKey && !call.Command.RunsAlone;
         lock (_gate)
@@ -232,7 +232,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     private static async ValueTask<RespReply> RunAloneAsync(RedisCall call)
     {
         var reply = await call.RunAsync();
-        if (((ReplySlot)call.Slot!).BecameDue is not { } due || reply.ErrorKind != ErrorKind.TryAgain) return reply;
+        if (((ReplySlot)call.Memory!).BecameDue is not { } due || reply.ErrorKind != ErrorKind.TryAgain) return reply;
         // The reply was refused memory, so run the command again when it is next in line. That is safe: it changed
         // nothing, and later commands on its keys are still waiting.
         await due.Task;
@@ -247,7 +247,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
 
     private void End(RedisCall call, RespReply reply)
     {
-        var slot = (ReplySlot)call.Slot!;
+        var slot = (ReplySlot)call.Memory!;
         call.Session.NoteOutcome(call, reply);
         var growth = reply.Size - slot.Reserved - slot.RequestBytes;
         node.Admission.Take(growth);

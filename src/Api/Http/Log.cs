@@ -10,6 +10,7 @@ internal static partial class Log
     public static partial void Requested(
         ILogger log, string caller, IPAddress? address, string method, string target);
 
-    [LoggerMessage(201, LogLevel.Error, "{Method} request {Trace} failed because of an unexpected error")]
+    [LoggerMessage(201, LogLevel.Error,
+        "{Method} request {Trace} failed because of an unexpected error. Please report this bug")]
     public static partial void RequestFailed(ILogger log, Exception error, string method, string trace);
 }

@@ -49,7 +49,8 @@ internal static class ExitCode
           1  wrong usage, or input that was rejected
           2  no such key
           3  the condition was not met (server start: running, but not ready;
-             verify: not complete; node: canceled;
+             verify: not complete;
+             node: canceled, or done but a new node does not serve;
              lock, elect: not acquired in time)
           4  no node answered or could serve it: definitely not applied
           5  outcome unknown: it may have taken effect, or may still

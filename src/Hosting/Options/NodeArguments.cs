@@ -63,6 +63,6 @@ internal static class Exposure
             if (!IPAddress.IsLoopback(port.EndPoint.Address))
                 throw new StartException(
                     $"other machines could read and change everything at {port.Text}, because the cluster file has no"
-                    + " \"tls\" (see 'Securing a cluster' in docs/operations.md); --insecure allows it");
+                    + " \"tls\" (see 'Securing a cluster' in docs/installing.md); --insecure allows it");
     }
 }

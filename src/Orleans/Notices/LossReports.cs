@@ -18,9 +18,9 @@ internal sealed class LossReports(
 
     private const string RaiseTimeouts =
         "If the store was available, raise HostOptions.ShutdownTimeout, GrainCollectionOptions.DeactivationTimeout and "
-        + "the grace period of the orchestrator: docs/orleans-apps.md, Last states.";
+        + "the grace period of the orchestrator: docs/grain-state.md, Last states.";
 
-    private const string CheckLog = "The log of the silo has the failures: docs/orleans-apps.md, Last states.";
+    private const string CheckLog = "The log of the silo has the failures: docs/grain-state.md, Last states.";
 
     /// <summary>The pause between two reports of a silo that keeps running.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);

@@ -29,7 +29,7 @@ internal sealed class StateClaims(IGrainContextAccessor grains, SiloWarnings war
             if (!await AreOneStoreAsync(earlier, storage, cancellation)) continue;
             var both = string.Join(" and the ", new[] { earlier.Name, storage.Name }.Order(StringComparer.Ordinal));
             const string advice = "Rename one of the states, or set the option KeySpace of one storage. That storage "
-                + "then starts without its states: docs/orleans-apps.md, Several storages.";
+                + "then starts without its states: docs/grain-state.md, Several storages.";
             warnings.Raise(
                 $"state of {grain.Type} in {both}",
                 $"Grains of the type {grain.Type} fail, because they have a state '{name}' in both the {both}.",

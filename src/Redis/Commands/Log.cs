@@ -9,7 +9,8 @@ internal static partial class Log
     [LoggerMessage(280, LogLevel.Information, "Requested by {Caller} at {Address}: {Command} on the Redis port")]
     public static partial void Requested(ILogger log, string caller, IPAddress? address, string command);
 
-    [LoggerMessage(281, LogLevel.Error, "Redis command {Command} failed because of an unexpected error")]
+    [LoggerMessage(281, LogLevel.Error,
+        "Redis command {Command} failed because of an unexpected error. Please report this bug")]
     public static partial void CommandFailed(ILogger log, Exception error, string command);
 
     [LoggerMessage(282, LogLevel.Warning,

@@ -36,7 +36,8 @@ internal static partial class Log
     public static partial void Reconfigured(ILogger log, NodeId node, long epoch, NodeSet voters);
 
     [LoggerMessage(8, LogLevel.Warning,
-        "{Node} has canceled the change of the voters to {Next}: it has not reached {Absent} for {Seconds:f0} s")]
+        "{Node} has canceled the change of the voters to {Next}: it has not reached {Absent} for {Seconds:f0} s. Start "
+        + "those nodes, and repeat the change")]
     public static partial void ChangeCanceled(ILogger log, NodeId node, NodeSet next, NodeSet absent, double seconds);
 
     [LoggerMessage(10, LogLevel.Information, "{Node} is connected to {Peer} ({Address})")]

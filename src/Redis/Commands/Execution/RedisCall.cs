@@ -59,7 +59,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>
     /// Reserves memory for the reply. Set when the command starts; null inside an atomic transaction or a script.
     /// </summary>
-    public IReplyMemory? Slot { get; set; }
+    public IReplyMemory? Memory { get; set; }
 
     public byte[] this[int index] => arguments[index];
 
@@ -220,7 +220,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// </summary>
     /// <exception cref="CommandException">There is no room; the command may be run again.</exception>
     public RespReply Afford(RespReply reply) =>
-        reply.Size <= EngineLimits.SmallValue || Slot?.TryReserve(reply.Size) != false
+        reply.Size <= EngineLimits.SmallValue || Memory?.TryReserve(reply.Size) != false
             ? reply
             : throw CommandException.Overloaded;
 

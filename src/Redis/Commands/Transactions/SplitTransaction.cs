@@ -29,7 +29,7 @@ internal sealed class SplitTransaction(RedisCall exec)
         exec.Node.Refused.NoteSplit("MULTI", exec.Session);
         foreach (var call in _calls)
         {
-            call.Slot = new Share(this);
+            call.Memory = new Share(this);
             Ordered.Add(call);
         }
         try
@@ -39,7 +39,7 @@ internal sealed class SplitTransaction(RedisCall exec)
         finally
         {
             Return(_reserved);
-            foreach (var call in _calls) call.Slot = null;
+            foreach (var call in _calls) call.Memory = null;
         }
         if (_failure is null) return RespReply.Array(_replies);
         throw _mayHaveChanged
@@ -52,7 +52,7 @@ internal sealed class SplitTransaction(RedisCall exec)
 
     private void End(RedisCall call, RespReply reply)
     {
-        Return(((Share)call.Slot!).Bytes);
+        Return(((Share)call.Memory!).Bytes);
         _mayHaveChanged |= call.Writes && reply.ErrorKind is ErrorKind.Final or ErrorKind.Unknown;
         if (_failure is not null) return;
         try
