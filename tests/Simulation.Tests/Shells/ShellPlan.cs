@@ -86,7 +86,7 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Whether the last node is down until the cluster heals.</summary>
     public bool HasDeadNode { get; init; }
 
-    /// <summary>Whether the loops that read the disk, such as the expirer, wait until the cluster heals.</summary>
+    /// <summary>Whether the loops that read the disk, as for expiries, wait until the cluster heals.</summary>
     public bool StallsBackground { get; init; }
 
     /// <summary>How often a node goes away with writes that only it has stored.</summary>

@@ -86,8 +86,8 @@ internal static class ShellThemes
     };
 
     /// <summary>
-    /// Changes meet values that are long overdue, because no expirer runs. One node is down, so what clients send to it
-    /// takes effect as a retry. Half of the seeds have the operations on text, such as appends.
+    /// Changes meet values that are long overdue, because nothing deletes them in the background. One node is down, so
+    /// what clients send to it takes effect as a retry. Half of the seeds have the operations on text, such as appends.
     /// </summary>
     private static ShellPlan Overdue(ShellPlan plan) => Leases(plan) with
     {
