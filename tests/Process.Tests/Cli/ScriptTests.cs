@@ -22,7 +22,7 @@ public sealed class ScriptTests : IDisposable
             cli=${2%/*}/Cli/bin/Release/net10.0/publish node=${2%/*}/Silo/bin/Release/net10.0
             [ "${2##*/}" = Silo ] || { mkdir -p "$cli" && touch "$cli/kv.dll"; }
             [ "${2##*/}" = Cli ] || { mkdir -p "$node" && touch "$node/OrleansKv.Silo.dll"; }
-            [ -z "$LEAVES" ] || { sleep 600 & echo $! >"$LEAVES"; }
+            [ -z "$LEAVES" ] || { sleep 600 & until [ "$(wc -l <"$LEAVES")" -ge 2 ]; do :; done; }
             echo "${2##*/}/a.cs(1,1): warning NU1903: a known vulnerability" ;;
           *)
             [ -f "$1" ] || exit 1
@@ -102,28 +102,32 @@ public sealed class ScriptTests : IDisposable
         AssertBuilt(Both, Both);
     }
 
-    /// <summary>A build server lives on for minutes, and flock and pipes wait for who has their file.</summary>
+    /// <summary>
+    /// A build leaves two processes: a build server, and the sleep between two lines of progress. Here both last for
+    /// minutes, and flock and pipes wait for whoever has their file.
+    /// </summary>
     [Fact]
     public async Task What_a_build_leaves_running_has_no_open_file_of_the_caller()
     {
-        var leaves = Path.Combine(_folder, "process");
+        var (leaves, sleep) = (Path.Combine(_folder, "processes"), Path.Combine(_folder, "tools", "sleep"));
+        File.WriteAllText(leaves, "");
+        File.WriteAllText(sleep, "#!/bin/sh\necho $$ >>\"$LEAVES\"\nPATH=${PATH#*:}\nexec sleep 600\n");
+        Everybody(sleep, "755");
         var start = Start(Clone("clone"), _home, "get", "k");
         start.Environment["LEAVES"] = leaves;
         var wrapped = new ProcessStartInfo(
             "flock", [Path.Combine(_folder, "held"), start.FileName, .. start.ArgumentList]);
         foreach (var (name, value) in start.Environment) wrapped.Environment[name] = value;
-        await ProgramRun.EndAsync(wrapped); // until the pipes of its output are closed
-        var process = int.Parse(File.ReadAllText(leaves));
-        Reaper.Watch(process);
         try
         {
+            var run = await ProgramRun.EndAsync(wrapped).Soon(); // until the pipes of its output are closed
+            Assert.Equal("<get><k>", run.Output);
             var free = await ProgramRun.EndAsync(new("flock", ["--nonblock", Path.Combine(_folder, "held"), "true"]));
             Assert.Equal(0, free.Code);
         }
         finally
         {
-            Signals.Send(process, Signals.Kill);
-            Reaper.Forget(process);
+            foreach (var process in File.ReadLines(leaves)) Signals.Send(int.Parse(process), Signals.Kill);
         }
     }
 
