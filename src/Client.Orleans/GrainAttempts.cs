@@ -272,7 +272,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         try
         {
             var reply = await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false);
-            var end = classify(reply);
+            // Orleans sends a call again if its connection closes during the send. Both copies may arrive, and a
+            // refusal speaks only for one of them.
+            var mayHideChange = IsRefusedChange(reply) && closed != gateways.Closed;
+            var end = mayHideChange ? LostWithGateway<TResult>() : classify(reply);
             if (reply is IBudgetedAnswer { ValueBytes: > 0 and var bytes }) end = end with { Bytes = bytes };
             // Without the routes to the owners, each change would cost the overloaded nodes one more hop.
             if (end is not (Attempt<TResult>.Answered or { Cause: FailureCause.Overloaded })) Leave(route);
@@ -293,8 +296,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             // Orleans looks for a connection before it sends a call, and again only if that connection closes.
             if (FoundNoConnection(e) && closed is not null && closed == gateways.Closed)
                 return new Attempt<TResult>.Busy($"no gateway accepts a connection ({e.Message})", null);
-            if (lost.IsCancellationRequested)
-                return new Attempt<TResult>.Lost("the connection to a gateway was lost") { IsOfGateway = true };
+            if (lost.IsCancellationRequested) return LostWithGateway<TResult>();
             var reason = stop.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
             return new Attempt<TResult>.Lost(reason)
             {
@@ -312,6 +314,13 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         gateways.Route.Leave(route);
         Owners.Forget();
     }
+
+    private static Attempt<TResult>.Lost LostWithGateway<TResult>() =>
+        new("the connection to a gateway was lost") { IsOfGateway = true };
+
+    /// <summary>Whether a node has turned a change down, which it may do without looking for the change's id.</summary>
+    private static bool IsRefusedChange(object? reply) =>
+        reply is KeyWrite { Kind: WriteKind.NotApplied } or TransactionReply { Outcome.Kind: WriteKind.NotApplied };
 
     private static bool FoundNoConnection(Exception e) =>
         e is ConnectionFailedException or OrleansMessageRejectionException { Message: "No gateways available" };

@@ -1,4 +1,3 @@
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Client.Tests.Support;
 using OrleansKv.Grains;
@@ -67,9 +66,9 @@ public sealed class StreamTests : IAsyncLifetime
             Page(WatchKind.Ready), null, new() { Unavailable = "It stops." }, Page(WatchKind.Idle), new(),
             Page(WatchKind.Synced),
         ]);
-        var silo = Stub.Of<IStoreGrain>(() => Task.FromResult(pages.Dequeue() ?? throw new TimeoutException()));
+        var silo = Stub.Of<IStoreGrain>(_ => Task.FromResult(pages.Dequeue() ?? throw new TimeoutException()));
         await using var services = new ServiceCollection()
-            .AddLogging().AddSingleton(Stub.Of<IGrainFactory>(() => silo)).AddOrleansKv().BuildServiceProvider();
+            .AddLogging().AddSingleton(Stub.Of<IGrainFactory>(_ => silo)).AddOrleansKv().BuildServiceProvider();
         var events = services.GetRequiredService<IKeyValueClient>().WatchAsync("", new() { ReportConnection = report });
         var names = expected.Split(' ');
         Assert.Equal(names, await events.Take(names.Length).Select(e => e.GetType().Name).ToArrayAsync());
@@ -79,21 +78,6 @@ public sealed class StreamTests : IAsyncLifetime
 
     private static string Put(string key, string json) =>
         Event("put", $$"""{"key":"{{key}}","revision":1,"value":{{json}},"contentType":"application/json"}""");
-
-    /// <summary>Answers every call of an interface in the same way.</summary>
-    public class Stub : DispatchProxy
-    {
-        private Func<object> _answer = null!;
-
-        public static T Of<T>(Func<object> answer) where T : class
-        {
-            var stub = Create<T, Stub>();
-            ((Stub)(object)stub)._answer = answer;
-            return stub;
-        }
-
-        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) => _answer();
-    }
 
     private sealed record Price(int Cents)
     {
