@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json;
 using OrleansKv.Faults.Network;
@@ -86,9 +87,19 @@ public sealed class SlowNodeTests
         foreach (var other in "BCD") network.Between("E", $"{other}", Wire.Cut);
         await Poll.UntilAsync("E has no majority", async () => !await cluster.Nodes[4].Client.IsReadyAsync());
 
-        var round = 0;
-        await Poll.UntilAsync("A serves all keys", async () => await ServeAsync([cluster.A], $"k{round++}", 100) is []);
-        foreach (var node in cluster.Nodes.SkipLast(1)) Assert.Empty(await ServeAsync([node], $"k{round++}", 100));
+        // One good round does not show that the 1.5 s of rule R157 are over: until A has its share term, it proposes
+        // the first write of every key itself.
+        var (round, served) = (0, Stopwatch.StartNew());
+        await Poll.UntilAsync("A serves all keys for three seconds", async () =>
+        {
+            if (await ServeAsync([cluster.A], $"k{round++}", 100) is not []) served.Restart();
+            return served.Elapsed.TotalSeconds >= 3;
+        });
+        foreach (var node in cluster.Nodes.SkipLast(1))
+        {
+            var failures = await ServeAsync([node], $"k{round++}", 100);
+            Assert.True(failures is [], $"{string.Join('\n', failures)}\n{cluster.Log}");
+        }
     }
 
     /// <param name="name">The node whose reads hang. A is the one that usually runs the handover.</param>
