@@ -3,12 +3,16 @@ using System.Globalization;
 namespace OrleansKv.Faults.Year;
 
 /// <summary>The metrics of a node at one moment, and the size of its database.</summary>
+/// <param name="HeapMiB">
+/// The managed objects that the last collection left. A leak shows here sooner than in the resident memory, most of
+/// which is code, native caches and free space.
+/// </param>
 /// <param name="ProcessorSeconds">Since the process started, as are the prepares.</param>
 internal sealed record NodeSample(
-    double Keys, double Tombstones, double MemoryMiB, double FolderMiB, double ProcessorSeconds, double Prepares,
-    double ErasingBacklog, bool IsFull)
+    double Keys, double Tombstones, double MemoryMiB, double HeapMiB, double FolderMiB, double ProcessorSeconds,
+    double Prepares, double ErasingBacklog, bool IsFull)
 {
-    public const string Heading = "keys,tombstones,memory MiB,folder MiB,processor s,prepares,erasing backlog";
+    public const string Heading = "keys,tombstones,memory MiB,heap MiB,folder MiB,processor s,prepares,erasing backlog";
 
     /// <summary>The name of the file that fills a node's quota. It does not count as a part of the folder.</summary>
     public const string Filler = "filler";
@@ -27,6 +31,8 @@ internal sealed record NodeSample(
         return new(
             keys, tombstones,
             MemoryMiB: Sum("dotnet_process_memory_working_set")!.Value / MiB,
+            HeapMiB: (Sum("dotnet_gc_last_collection_heap_size") - Sum("dotnet_gc_last_collection_heap_fragmentation"))
+                / MiB ?? 0,
             FolderMiB: files.Where(file => file.Exists && file.Name != Filler).Sum(file => file.Length) / MiB,
             ProcessorSeconds: Sum("dotnet_process_cpu_time")!.Value,
             Prepares: Sum("orleanskv_rounds", label: "prepare") ?? 0,
@@ -44,5 +50,6 @@ internal sealed record NodeSample(
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Keys},{Tombstones},{MemoryMiB:0},{FolderMiB:0.0},{ProcessorSeconds:0.0},{Prepares},{ErasingBacklog}");
+        $"{Keys},{Tombstones},{MemoryMiB:0},{HeapMiB:0},{FolderMiB:0.0},{ProcessorSeconds:0.0},{Prepares},"
+        + $"{ErasingBacklog}");
 }

@@ -53,6 +53,7 @@ internal sealed class Trends
             Check($"{node.Name}: keys", samples.Select(s => s.Keys), factor: 1.5);
             Check($"{node.Name}: tombstones", samples.Select(s => s.Tombstones), factor: 1.75);
             Check($"{node.Name}: memory, MiB", samples.Select(s => s.MemoryMiB), factor: 1.25);
+            Check($"{node.Name}: managed heap, MiB", samples.Select(s => s.HeapMiB), factor: 1.5);
             Check(
                 $"{node.Name}: folder without the archive, MiB", samples.Select(s => s.FolderMiB - plan.ArchiveMiB),
                 factor: 1.75);
