@@ -8,6 +8,10 @@ using OrleansKv.TestKit.Processes;
 namespace OrleansKv.Cli.Tests.Locks;
 
 /// <summary>A command under kv lock sees what it sees under env. docs/locks.md, Command line.</summary>
+/// <remarks>
+/// A script starts a child that a signal must end before it sets its trap. Otherwise the child has the handler too for
+/// a moment after the fork, and would lose the signal.
+/// </remarks>
 [Tier(2)]
 public class LockWrapping
 {
@@ -156,12 +160,13 @@ public class LockWrapping
     {
         await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("late"), """
+            sleep 600 &
             trap 'echo asked; exit' TERM
-            sleep 600 & echo >begun; wait
+            echo >begun; wait
             """);
         const string Script = """
             mkfifo begun
-            "$@" lock job --ttl 300 -- sh -c 'trap "sh late & read x <begun; exit 7" TERM; sleep 600 & kill $PPID; wait'
+            "$@" lock job --ttl 300 -- sh -c 'sleep 600 & trap "sh late & read x <begun; exit 7" TERM; kill $PPID; wait'
             echo $?
             """;
         Assert.Equal("asked\n7\n", await OutputAsync(cluster, Script));
@@ -173,8 +178,9 @@ public class LockWrapping
     {
         await using var cluster = await ApiCluster.StartAsync();
         await File.WriteAllTextAsync(cluster.PathOf("job"), """
+            sleep 600 &
             trap 'sleep 1; echo cleaned up $?; exit' TERM
-            sleep 600 & echo >begun; wait
+            echo >begun; wait
             """);
         const string Script = """
             mkfifo begun
