@@ -39,7 +39,7 @@ public sealed class FullStoreTests(ITestOutputHelper output) : IDisposable
     }
 
     /// <summary>Small values are in the sorted levels, whose compactions need room themselves.</summary>
-    [DiskFact]
+    [DiskFact, Tier(3)]
     public async Task Deletes_make_room_after_small_values_in_random_order_have_filled_the_disk()
     {
         using var store = RocksStore.Open(Path.Combine(_disk.Folder, "data"), A, new() { HasBallast = true });

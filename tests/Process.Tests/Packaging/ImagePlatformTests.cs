@@ -10,7 +10,6 @@ namespace OrleansKv.Processes;
 /// <summary>
 /// deploy/README.md, The image. A small program has the node's build files: the node would take minutes to precompile.
 /// </summary>
-[Tier(2)]
 public sealed class ImagePlatformTests : IDisposable
 {
     /// <summary>Precompiled code marks its system by an exclusive or with the number of its processor.</summary>
@@ -24,7 +23,7 @@ public sealed class ImagePlatformTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [LongFact]
     public async Task An_image_has_the_code_of_its_platform_and_leaves_that_of_this_machine_alone()
     {
         await File.WriteAllTextAsync(_folder["Program.cs"], "System.Console.Write(42);");

@@ -5,11 +5,12 @@ namespace OrleansKv.Processes;
 /// <summary>A test of the build for Windows; skipped where Wine is not installed.</summary>
 public sealed class WineFactAttribute : TierFactAttribute
 {
-    public WineFactAttribute() : base(2)
+    public WineFactAttribute() : base(3)
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
+        Skip = Effort.Skip;
         if (!OperatingSystem.IsLinux() || !folders.Any(folder => File.Exists(Path.Combine(folder, "wineserver"))))
-            Skip = "Wine is not installed.";
+            Skip ??= "Wine is not installed.";
     }
 }
 
