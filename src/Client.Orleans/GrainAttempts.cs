@@ -108,12 +108,14 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
-            cancellation, via: change.Deadline == 0 ? RouteToOwner(key, maxWait) : null);
+            cancellation, via: change.Deadline == 0 ? RouteToOwner(key, maxWait) : null,
+            leavesOpen: change.Condition == (byte)ConditionKind.Revision ? LeavesRevisionOpen : LeavesOpen);
 
     public Task<Attempt<WriteResult>> PushAsync(
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
     {
-        return TryAsync<KeyWrite, WriteResult>(CallAsync, write => Classify(put, write), maxWait, cancellation);
+        return TryAsync<KeyWrite, WriteResult>(
+            CallAsync, write => Classify(put, write), maxWait, cancellation, leavesOpen: LeavesOpen);
 
         async Task<KeyWrite> CallAsync(IStoreGrain store, CancellationToken stop)
         {
@@ -136,7 +138,12 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     {
         return TryAsync<TransactionReply, TransactionResult>(
             CallAsync, AttemptOf, maxWait, cancellation,
-            via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null);
+            via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null,
+            leavesOpen: transaction.IsReadOnly ? null : LeavesTransactionOpen);
+
+        bool LeavesTransactionOpen(TransactionReply reply) => reply.Outcome.Kind == WriteKind.Committed
+            ? transaction.IsLeftOpenBy(ResultOf(reply))
+            : LeavesOpen(reply.Outcome);
 
         Attempt<TransactionResult> AttemptOf(TransactionReply reply) => reply.Outcome.IsOverloaded
             ? Attempt<TransactionResult>.NotServed(reply.Outcome.Reason!, isOverloaded: true)
@@ -170,7 +177,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     /// </summary>
     public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation);
+            (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation, leavesOpen: LeavesOpen);
 
     /// <returns>
     /// The current clear epoch, which makes a clear safe to retry; null if the node is too old for that.
@@ -203,7 +210,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     public Task<Attempt<WriteResult>> ClearEpochAsync(
         long epoch, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ClearEpochAsync(epoch, stop), Classify, maxWait, cancellation);
+            (store, stop) => store.ClearEpochAsync(epoch, stop), Classify, maxWait, cancellation,
+            leavesOpen: LeavesOpen);
 
     public Task<Attempt<KeyPage>> ListAsync(
         ListQuery query, bool withValues, TimeSpan maxWait, CancellationToken cancellation) =>
@@ -252,10 +260,14 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
 
     /// <param name="expected">How long the node may deliberately delay its answer, as in a long poll.</param>
     /// <param name="via">The key of the store grain to call; null for the usual route.</param>
+    /// <param name="leavesOpen">
+    /// For a change: whether a reply says "nothing was changed", while another copy of the call could take effect.
+    /// </param>
     /// <exception cref="RequestRefusedException">The store rejected the arguments.</exception>
     private async Task<Attempt<TResult>> TryAsync<TReply, TResult>(
         Func<IStoreGrain, CancellationToken, Task<TReply>> call, Func<TReply, Attempt<TResult>> classify,
-        TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default, int? via = null)
+        TimeSpan maxWait, CancellationToken cancellation, TimeSpan expected = default, int? via = null,
+        Func<TReply, bool>? leavesOpen = null)
     {
         if (FindStore() is null)
             return new Attempt<TResult>.Refused("the Orleans client has not connected to the cluster yet");
@@ -274,7 +286,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             var reply = await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false);
             // Orleans sends a call again if its connection closes during the send. Both copies may arrive, and a
             // refusal speaks only for one of them.
-            var mayHideChange = IsRefusedChange(reply) && closed != gateways.Closed;
+            var mayHideChange = closed != gateways.Closed && leavesOpen is not null && leavesOpen(reply);
             var end = mayHideChange ? LostWithGateway<TResult>() : classify(reply);
             if (reply is IBudgetedAnswer { ValueBytes: > 0 and var bytes }) end = end with { Bytes = bytes };
             // Without the routes to the owners, each change would cost the overloaded nodes one more hop.
@@ -287,6 +299,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         // A derived exception is not about the arguments, but an error inside the store.
         catch (ArgumentException e) when (e.GetType() == typeof(ArgumentException))
         {
+            // The node that got the other copy may have higher limits, or a newer version.
+            if (closed != gateways.Closed && leavesOpen is not null) return LostWithGateway<TResult>();
             throw new RequestRefusedException(400, "bad-request", e.Message);
         }
         catch (Exception e) when (e is not (OutOfMemoryException or RequestRefusedException))
@@ -318,9 +332,12 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     private static Attempt<TResult>.Lost LostWithGateway<TResult>() =>
         new("the connection to a gateway was lost") { IsOfGateway = true };
 
-    /// <summary>Whether a node has turned a change down, which it may do without looking for the change's id.</summary>
-    private static bool IsRefusedChange(object? reply) =>
-        reply is KeyWrite { Kind: WriteKind.NotApplied } or TransactionReply { Outcome.Kind: WriteKind.NotApplied };
+    /// <summary>A change that is turned down leaves no id behind, so nothing stops another copy of it.</summary>
+    private static bool LeavesOpen(KeyWrite write) => write.Kind is not (WriteKind.Committed or WriteKind.Unknown);
+
+    /// <summary>The same for a compare-and-set: a revision that the key has left can never match again.</summary>
+    private static bool LeavesRevisionOpen(KeyWrite write) =>
+        write.Kind != WriteKind.ConditionFailed && LeavesOpen(write);
 
     private static bool FoundNoConnection(Exception e) =>
         e is ConnectionFailedException or OrleansMessageRejectionException { Message: "No gateways available" };

@@ -40,7 +40,8 @@ internal sealed partial class OrleansInternals(IServiceProvider services, bool l
         if (services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId != ClusterName.Default) return;
         var log = services.GetRequiredService<ILogger<OrleansInternals>>();
         if (services.GetRequiredService<GatewayWatch>().Closed is null)
-            Missing(log, "connection factory", "a lost gateway is noticed late, and more outcomes are unknown");
+            Missing(log, "connection factory",
+                "a lost gateway is noticed late, and a change that Orleans resends may wrongly count as not applied");
         if (!services.GetRequiredService<StoreManifest>().IsKnown)
             Missing(log, "request for the cluster manifest", "the client may not start behind a forwarded port");
         if (lacksMarker)

@@ -104,11 +104,14 @@ internal sealed class PreparedTransaction
     /// <summary>Returns the answer, or an unknown outcome if an earlier attempt may still commit.</summary>
     /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>
     public TransactionResult Settled(TransactionResult answer, string? lost) =>
-        lost is not null && LeavesOpen(
-            answer.Results.Any(result => result is BatchResult.Written(WriteResult.Committed)), answer.Succeeded,
-            If.All(test => test.Condition.Kind == ConditionKind.Revision))
+        lost is not null && IsLeftOpenBy(answer)
             ? Failed(new WriteResult.Unknown($"{lost}; the retry changed nothing"))
             : answer;
+
+    /// <summary>Whether another attempt could still commit after this answer; see <see cref="LeavesOpen"/>.</summary>
+    public bool IsLeftOpenBy(TransactionResult answer) => LeavesOpen(
+        answer.Results.Any(result => result is BatchResult.Written(WriteResult.Committed)), answer.Succeeded,
+        If.All(test => test.Condition.Kind == ConditionKind.Revision));
 
     private static (Key, Condition) Comparison((string Key, Condition Condition) given) =>
         given.Condition is { Kind: ConditionKind.Always } or { Kind: ConditionKind.Revision, Revision: < 1 }

@@ -7,7 +7,8 @@ public sealed class KeyChange
     private static readonly long LatestExpiry = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     /// <summary>
-    /// The high 64 bits of the operation id, by which a retry is recognized. The two halves are never both 0.
+    /// The high 64 bits of the operation id, by which a retry is recognized. The two halves are never both 0. Set
+    /// the highest bit: without it, a retry that states no <see cref="Age"/> is recognized only for 16 later changes.
     /// </summary>
     [Id(0)] public ulong IdHigh { get; init; }
 

@@ -22,25 +22,71 @@ public sealed class LostGatewayTests
         Assert.IsType<RetryResult<int>.Unknown>(state.GiveUp(outOfTime: true));
     }
 
-    /// <summary>The refusal may answer Orleans' second copy of a change whose first copy was applied.</summary>
+    /// <summary>The refusal may answer Orleans' second copy of a change whose first copy takes effect.</summary>
     [Theory]
     [InlineData(true, 0), InlineData(true, 1000), InlineData(false, 0), InlineData(false, 1000)]
     public async Task A_refused_change_counts_as_lost_only_if_a_connection_closed_meanwhile(bool closes, int deadline)
     {
-        var refusal = KeyWrite.From(new WriteResult.NotApplied("The node is overloaded."));
-        var end = await AttemptAsync(new() { Deadline = deadline }, refusal, closes);
-        Assert.Equal(closes, end is Attempt<WriteResult>.Lost { IsOfGateway: true });
+        foreach (var kind in Enum.GetValues<WriteKind>().Except([WriteKind.Committed, WriteKind.Unknown]))
+        {
+            var end = await ChangeAsync(new() { Deadline = deadline }, kind, closes);
+            Assert.Equal((kind, closes), (kind, end is Attempt<WriteResult>.Lost { IsOfGateway: true }));
+        }
+    }
+
+    [Theory]
+    [InlineData(WriteKind.Committed, true), InlineData(WriteKind.ConditionFailed, true)]
+    [InlineData(WriteKind.NotApplied, false)]
+    public async Task A_commit_and_an_outdated_revision_are_final_although_a_connection_closed(
+        WriteKind kind, bool isFinal)
+    {
+        var change = new KeyChange { Condition = (byte)ConditionKind.Revision, ConditionRevision = 7 };
+        Assert.Equal(isFinal, await ChangeAsync(change, kind, closes: true) is Attempt<WriteResult>.Answered);
     }
 
     [Fact]
-    public async Task A_commit_counts_although_a_connection_closed_meanwhile()
+    public async Task Rejected_arguments_count_as_lost_only_if_a_connection_closed_meanwhile()
     {
-        var end = await AttemptAsync(new(), new() { Kind = WriteKind.Committed }, closes: true);
-        Assert.True(end is Attempt<WriteResult>.Answered { Succeeded: true });
+        Assert.IsType<Attempt<WriteResult>.Lost>(await RejectedAsync(closes: true));
+        await Assert.ThrowsAsync<RequestRefusedException>(() => RejectedAsync(closes: false));
+
+        static Task<Attempt<WriteResult>> RejectedAsync(bool closes) => AttemptAsync(
+            attempts => attempts.ChangeAsync("key", new(), Poll.Patience, CancellationToken.None),
+            Task.FromException<KeyWrite>(new ArgumentException("The value is too long.")), closes);
     }
 
+    [Theory]
+    [InlineData(WriteKind.Committed, true, false, false)] // it has written
+    [InlineData(WriteKind.Committed, false, true, false)] // an outdated revision stops the other copy too
+    [InlineData(WriteKind.Committed, false, false, true)]
+    [InlineData(WriteKind.NotApplied, false, true, true)]
+    [InlineData(WriteKind.NotANumber, true, false, true)]
+    public async Task A_transaction_counts_as_lost_if_a_connection_closed_and_another_copy_could_commit(
+        WriteKind kind, bool holds, bool comparesRevision, bool isLost)
+    {
+        var transaction = new PreparedTransaction(new Transaction()
+            .If("key", comparesRevision ? Condition.At(7) : Condition.Absent)
+            .Then(new BatchOperation.Increment("count")));
+        StepResult[] results = kind == WriteKind.Committed && holds ? [new(null, new())] : [];
+        var reply = Task.FromResult(new TransactionReply(new() { Kind = kind }, holds, results, null));
+        foreach (var closes in new[] { true, false })
+        {
+            var end = await AttemptAsync(
+                attempts => attempts.TransactAsync(
+                    transaction, new([], [], [], null), null, Poll.Patience, CancellationToken.None),
+                reply, closes);
+            Assert.Equal(isLost && closes, end is Attempt<TransactionResult>.Lost);
+        }
+    }
+
+    private static Task<Attempt<WriteResult>> ChangeAsync(KeyChange change, WriteKind answer, bool closes) =>
+        AttemptAsync(
+            attempts => attempts.ChangeAsync("key", change, Poll.Patience, CancellationToken.None),
+            Task.FromResult(new KeyWrite { Kind = answer }), closes);
+
+    /// <param name="answer">What the store grain returns for the change.</param>
     /// <param name="closes">Whether the connection to a gateway closes between the call and its answer.</param>
-    private static async Task<Attempt<WriteResult>> AttemptAsync(KeyChange change, KeyWrite answer, bool closes)
+    private static async Task<T> AttemptAsync<T>(Func<GrainAttempts, Task<T>> attempt, Task answer, bool closes)
     {
         using var gateways = new GatewayWatch(GatewayProbe.NewHealth());
         using var closed = new CancellationTokenSource();
@@ -52,13 +98,13 @@ public sealed class LostGatewayTests
         };
         await gateways.Around(Stub.Of<IConnectionFactory>(_ => new ValueTask<ConnectionContext>(connection)))
             .ConnectAsync(new IPEndPoint(IPAddress.Loopback, 0));
-        var store = Stub.Of<IStoreGrain>(method =>
+        var store = GrainStub.Of<IStoreGrain, ITransactionGrain>(method =>
         {
-            if (method != nameof(IStoreGrain.ChangeAsync)) throw new NotSupportedException(method);
+            if (method is not (nameof(IStoreGrain.ChangeAsync) or nameof(ITransactionGrain.TransactAsync)))
+                throw new NotSupportedException(method);
             if (closes) closed.Cancel();
-            return Task.FromResult(answer);
+            return answer;
         });
-        var attempts = new GrainAttempts(Stub.Of<IGrainFactory>(_ => store), gateways, TimeProvider.System);
-        return await attempts.ChangeAsync("key", change, Poll.Patience, CancellationToken.None);
+        return await attempt(new(Stub.Of<IGrainFactory>(_ => store), gateways, TimeProvider.System));
     }
 }
