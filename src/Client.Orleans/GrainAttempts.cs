@@ -335,7 +335,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     /// <summary>A change that is turned down leaves no id behind, so nothing stops another copy of it.</summary>
     private static bool LeavesOpen(KeyWrite write) => write.Kind is not (WriteKind.Committed or WriteKind.Unknown);
 
-    /// <summary>The same for a compare-and-set: a revision that the key has left can never match again.</summary>
+    /// <summary>The same for a compare-and-set: a revision that was read never returns once it is outdated.</summary>
     private static bool LeavesRevisionOpen(KeyWrite write) =>
         write.Kind != WriteKind.ConditionFailed && LeavesOpen(write);
 

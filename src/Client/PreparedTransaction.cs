@@ -75,11 +75,14 @@ internal sealed class PreparedTransaction
     /// <summary>
     /// Whether the outcome is still unknown after a retry was answered. A retry that writes nothing records no
     /// operation id, so the earlier, unanswered attempt may still commit. Only a failed revision comparison rules that
-    /// out, because it can never hold again.
+    /// out, because it can never hold again, and only for Then: the earlier attempt would still run Else.
     /// </summary>
     /// <param name="hasWritten">Whether the answer to the retry has a committed change.</param>
-    public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions) =>
-        !hasWritten && (succeeded || !comparesOnlyRevisions);
+    /// <param name="elseMayWrite">
+    /// Whether Else has a change. A delete that found no key this time may find one when the earlier attempt arrives.
+    /// </param>
+    public static bool LeavesOpen(bool hasWritten, bool succeeded, bool comparesOnlyRevisions, bool elseMayWrite) =>
+        !hasWritten && (succeeded || !comparesOnlyRevisions || elseMayWrite);
 
     /// <summary>
     /// Wraps the result of one operation. With no arguments, it reports a get whose result was not kept, because an
@@ -111,7 +114,7 @@ internal sealed class PreparedTransaction
     /// <summary>Whether another attempt could still commit after this answer; see <see cref="LeavesOpen"/>.</summary>
     public bool IsLeftOpenBy(TransactionResult answer) => LeavesOpen(
         answer.Results.Any(result => result is BatchResult.Written(WriteResult.Committed)), answer.Succeeded,
-        If.All(test => test.Condition.Kind == ConditionKind.Revision));
+        If.All(test => test.Condition.Kind == ConditionKind.Revision), Else.Any(step => step.Change is not null));
 
     private static (Key, Condition) Comparison((string Key, Condition Condition) given) =>
         given.Condition is { Kind: ConditionKind.Always } or { Kind: ConditionKind.Revision, Revision: < 1 }

@@ -74,6 +74,19 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.IsType(isOfRevision ? typeof(WriteResult.Committed) : typeof(WriteResult.Unknown), result.Outcome);
     }
 
+    /// <summary>The first attempt may still arrive, and delete what the caller stores next.</summary>
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_retry_with_an_outdated_revision_is_unknown_if_its_else_found_nothing_to_delete(bool deletes)
+    {
+        var old = await _store.SetAsync("a", 1);
+        await _store.SetAsync("a", 2);
+        _cluster.A.FailFirst(1, Faults.Break);
+        var result = await _store.TryTransactAsync(new Transaction()
+            .If("a", Condition.At(old)).Then(new Delete("a")).Else(deletes ? new Delete("b") : new Get("b")));
+        Assert.IsType(deletes ? typeof(WriteResult.Unknown) : typeof(WriteResult.Committed), result.Outcome);
+    }
+
     [Fact]
     public async Task Reads_are_repeated_as_often_as_other_reads()
     {

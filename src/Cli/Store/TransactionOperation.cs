@@ -27,7 +27,7 @@ internal sealed class TransactionOperation(CommandContext context)
             [.. Items(lists, succeeded ? "then" : "else").Select(OperationOf).Zip(BatchResults.ResultsIn(answer))];
         if (reply.Lost is { } lost && PreparedTransaction.LeavesOpen(
             steps.Any(step => step.Operation is not null && StatusOf(step.Result) < 300), succeeded,
-            Items(lists, "if").All(IsOfRevision)))
+            Items(lists, "if").All(IsOfRevision), Items(lists, "else").Any(item => OperationOf(item) is not null)))
             throw new CliException(
                 ExitCode.Unknown,
                 $"Outcome unknown: the transaction may still take effect ({lost}; the retry changed nothing). "

@@ -78,6 +78,25 @@ public sealed class Transactions : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("delete", 5), InlineData("get", 3)]
+    public async Task After_a_lost_answer_an_outdated_revision_is_final_only_if_else_cannot_write(string op, int exit)
+    {
+        await _cluster.SetAsync("a", Value.FromText("old"));
+        await _cluster.SetAsync("a", Value.FromText("new"));
+        var requests = 0;
+        _cluster.Fault = context =>
+        {
+            if (++requests == 1) context.Abort();
+            return Task.FromResult(requests == 1);
+        };
+        var terminal = _cluster.Terminal($$"""
+            {"if": [{"key": "a", "ifMatch": "1"}],
+             "then": [{"op": "delete", "key": "a"}], "else": [{"op": "{{op}}", "key": "b"}]}
+            """);
+        Assert.Equal(exit, await terminal.RunAsync("txn"));
+    }
+
+    [Theory]
     [InlineData("b", "*", "'b' does not exist.")]
     [InlineData("a", "7", "'a' exists at revision 1.")]
     [InlineData("a", "value:off", "'a' has another value.")]
