@@ -129,8 +129,10 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         Task<WriteResult> AttemptAsync(bool isLast)
         {
             // With an idempotency key, the store recognizes our retries instead of reporting a conflict with our own
-            // first attempt.
-            if (isLast && options?.IdempotencyKey is null)
+            // first attempt. A stop may begin during any call, which is then repeated. Unless a revision guards that
+            // call, it needs the key too: arriving late under another id, it would overwrite a newer value.
+            var mayArriveLate = _holdsState && options?.Condition.Kind != ConditionKind.Revision;
+            if ((isLast || mayArriveLate) && options?.IdempotencyKey is null)
                 options = (options ?? new()) with { IdempotencyKey = NewId() };
             return value is null
                 ? _client.Value.TryDeleteAsync(key, options, cancellation)

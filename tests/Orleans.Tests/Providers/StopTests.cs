@@ -33,6 +33,20 @@ public sealed class StopTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Single(Cluster.Requests.Where(request => request.Method == "PUT").Select(put => put.Id).Distinct());
     }
 
+    /// <summary>Under two ids, the first attempt could arrive late and overwrite a newer value.</summary>
+    [Fact]
+    public async Task A_write_without_a_condition_keeps_its_id_if_the_stop_begins_during_its_call()
+    {
+        var (store, faults) = (Store(), 12);
+        Cluster.Fault = async (context, next) =>
+        {
+            await store.Stop.BeginAsync(CancellationToken.None);
+            await (Interlocked.Decrement(ref faults) < 0 ? next() : StoreCluster.LoseAnswerAsync(context, next));
+        };
+        await store.SetAsync("reminder", Value.FromText("row"), null, CancellationToken.None).Soon();
+        Assert.Single(Cluster.Requests.Where(request => request.Method == "PUT").Select(put => put.Id).Distinct());
+    }
+
     [Fact]
     public async Task A_last_write_ends_with_the_timeout_of_the_host_and_a_lost_answer_leaves_it_unknown()
     {
