@@ -46,8 +46,17 @@ public static class FolderCalls
     internal static (FolderEntry[], string?) KeysOf(EntryPage page) =>
         ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.Value))], page.Cursor);
 
-    internal static WriteResult[] ResultsOf(IEnumerable<BatchResult> batch) =>
-        [.. batch.Select(one => one is BatchResult.Refused no ? throw no.Reason : ((BatchResult.Written)one).Result)];
+    /// <summary>The results of the deletes that a client has sent for one step.</summary>
+    /// <exception cref="OutcomeUnknownException">A delete may still be on its way.</exception>
+    internal static WriteResult[] ResultsOf(IEnumerable<BatchResult> batch)
+    {
+        var results = batch
+            .Select(one => one is BatchResult.Refused no ? throw no.Reason : ((BatchResult.Written)one).Result)
+            .ToArray();
+        // The walk must not go on to report success: a late delete would remove what the caller stores afterward.
+        results.FirstOrDefault(one => one is WriteResult.Unknown)?.OrThrow("these keys");
+        return results;
+    }
 
     private static FolderWalk WalkOf(IKeyValueClient client) =>
         (client as IFolderClient)?.NewWalk() ?? new Walk(client);

@@ -152,8 +152,7 @@ internal abstract class FolderWalk
             results.Count(one => one is WriteResult.Committed), results.TakeWhile(IsGone).Count(),
             results.Where(one => !IsGone(one)).MaxBy(one => one is WriteResult.Unknown));
 
-        static bool IsGone(WriteResult result) => result is WriteResult.Committed
-            or WriteResult.ConditionFailed or WriteResult.Unknown { RetryFailedCondition: true };
+        static bool IsGone(WriteResult result) => result is WriteResult.Committed or WriteResult.ConditionFailed;
     }
 
     /// <summary>Reads one page of a flat listing, with the cursor of the next. Throws if the listing fails.</summary>

@@ -73,6 +73,24 @@ public sealed class Folders : IAsyncLifetime
         Assert.Equal(1100, await client.DeleteRangeAsync(new() { Prefix = "w/" }).Soon());
     }
 
+    /// <summary>The lost delete may still arrive, and remove what the caller stores next.</summary>
+    [Fact]
+    public async Task A_delete_by_batches_is_unknown_if_a_key_was_gone_when_its_lost_delete_was_retried()
+    {
+        var batches = 0;
+        _cluster.Fault = async context =>
+        {
+            var request = context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!;
+            if (request.Path is "/_/delete") request.RawTarget = "/_/unknown";
+            if (request.Path is not "/_/batch" || ++batches > 1) return false;
+            await _cluster.DeleteAsync("a/1");
+            context.Abort();
+            return true;
+        };
+        using var client = new HttpKeyValueClient(new() { Nodes = { _cluster.A.Address }, LearnNodes = false });
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.DeleteRangeAsync(new() { Prefix = "a/" }));
+    }
+
     [Fact]
     public async Task An_interrupted_delete_says_how_far_it_came()
     {

@@ -53,8 +53,11 @@ async function answer(method, path, { body, headers, signal, seconds }) {
     if (signal?.aborted) throw error;
     const what = error.name === 'TimeoutError' ? `did not answer within ${seconds} s` : 'cannot be reached';
     const isRead = method === 'GET' || method === 'HEAD';
-    throw new RequestError(0, isRead ? 'no-answer' : 'outcome-unknown',
-      `The node ${what}.${isRead ? '' : ' The change may have taken effect. A retry does not apply it twice.'}`);
+    if (isRead) throw new RequestError(0, 'no-answer', `The node ${what}.`);
+    const retry = 'Idempotency-Key' in headers
+      ? 'A retry does not apply it twice.'
+      : 'It may also take effect later, even after a retry.';
+    throw new RequestError(0, 'outcome-unknown', `The node ${what}. The change may have taken effect. ${retry}`);
   }
 }
 
