@@ -54,6 +54,7 @@ internal sealed class Restore(
     private long _restoredAgain;
     private long _saved;
     private long _transient;
+    private volatile bool _hasLostAnswer;
     private bool _isSaving = !reader.IsPipe;
 
     /// <summary>The number of skipped keys for each application that already exists in the cluster.</summary>
@@ -108,6 +109,8 @@ internal sealed class Restore(
         if (!reader.IsPipe) ProgressFile.Delete(RestoreProgress.PathFor(_file));
         var done = _resumed is null ? _progress.Done : _progress.Done with { ExistingHeads = _overtaken.Count };
         Report(done);
+        if (_hasLostAnswer)
+            LateAttempt.Warn(terminal, "undo a later delete, clear or change of a history policy", options.Json);
         var isWhole = _leftAlone.Count == 0 && done is { ExistingInApplications: 0, ExistingHeads: 0 };
         return isWhole ? ExitCode.Ok : ExitCode.ConditionFailed;
     }
@@ -206,7 +209,7 @@ internal sealed class Restore(
                 : saved.Application == options.Application;
             var policy = saved with { Application = Named ?? saved.Application };
             if (isWanted && !existing.Any(present => Covers(present, policy)))
-                await calls.SetPolicyAsync(policy, cancellation);
+                _hasLostAnswer |= await calls.SetPolicyAsync(policy, cancellation);
         }
 
         // A narrower policy would win over one that the cluster has, and could trim the histories of live keys. Those
@@ -393,6 +396,7 @@ internal sealed class Restore(
             Application = Named ?? part.Application,
         };
         var reply = await client.SendAsync(order, request, cancellation);
+        if (reply.Lost is not null) _hasLostAnswer = true;
         if (reply.Status == 413 && part.Wanted is [var only])
             throw CliException.Usage($"'{only.Key.Text}' cannot be restored. {reply}");
         if (reply.Status == 413 && part.Wanted.Count / 2 is > 0 and var half)

@@ -106,7 +106,8 @@ internal sealed class TokenCommands(Terminal terminal)
         };
         try
         {
-            await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
+            var reply = await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
+            if (reply.Lost is not null) LateAttempt.Warn(terminal, "undo a revocation of this token", json);
         }
         catch (CliException e) when (e.Code == ExitCode.Unknown)
         {

@@ -286,6 +286,7 @@ public class Restores
         };
         var run = await cluster.RunAsync("restore", file);
         Assert.Contains($"Restored {Count:N0} of {Count:N0}", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("If it arrives late", run.Error.ToString(), StringComparison.Ordinal);
         Assert.All(await cluster.ListAsync(), entry => Assert.Equal(2, entry.Entry.Revision));
     }
 
