@@ -100,6 +100,7 @@ internal static class ControlKeyScenarios
         stage.Crash("C");
         stage.Start("B");
         stage.Pass(1000);
+        stage.Until("A reaches B", () => stage['A'].Host!.Cluster.Replicas.ReachesMajority);
         stage.World.Loses = sent => sent is not
             (PeerRequest.Ping or PeerRequest.Page or PeerRequest.Rows or PeerRequest.Protocol(Request.InstallEpoch));
         stage.World.WithoutPongs = stage['A']; // they would tell B the clear epoch
@@ -107,6 +108,7 @@ internal static class ControlKeyScenarios
         stage.Deliver(new Request.Erase(X, 2, stage['A'].Disk.Content.Read(X)!.Accepted), "A");
         Expect(1, stage['B'].Disk.Content.State.Epoch, "the clear epoch of B before the listing");
         var listing = stage.Ask('A', host => host.Store.ListAsync(new("", null, 9), default).AsTask());
+        Expect(null, listing.Error, "the error of the listing");
         Expect(0, listing.Keys.Count, "the listed keys");
         stage.Crash("A");
         stage.Pass(10); // the requests in flight arrive, and are lost
