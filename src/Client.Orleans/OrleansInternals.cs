@@ -41,7 +41,7 @@ internal sealed partial class OrleansInternals(IServiceProvider services, bool l
         var log = services.GetRequiredService<ILogger<OrleansInternals>>();
         if (services.GetRequiredService<GatewayWatch>().Closed is null)
             Missing(log, "connection factory",
-                "a lost gateway is noticed late, and a change that Orleans resends may wrongly count as not applied");
+                "a lost gateway is noticed late, and a change that Orleans repeats may wrongly count as not applied");
         if (!services.GetRequiredService<StoreManifest>().IsKnown)
             Missing(log, "request for the cluster manifest", "the client may not start behind a forwarded port");
         if (lacksMarker)
