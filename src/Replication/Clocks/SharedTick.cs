@@ -48,5 +48,6 @@ public static class SharedTick
         return TimeSpan.FromMilliseconds(end - now);
     }
 
-    private static long Now(TimeProvider time) => time.GetTimestamp() / (time.TimestampFrequency / 1000);
+    /// <summary>The monotonic time in milliseconds. Each multiple of <see cref="Short"/> is a short tick.</summary>
+    internal static long Now(TimeProvider time) => time.GetTimestamp() / (time.TimestampFrequency / 1000);
 }

@@ -18,7 +18,8 @@ public sealed class MembershipTimeTests
         using var samples = Start(time, due: 100, period: 100);
         using var timeout = Start(time, due: 500, period: -1);
         for (var i = 0; i < 700; i++) _clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal([100, 200, 300, 400, 500, 600, 600, 700], _fired);
+        // The first tick has two samples: see StallDetectionTests.
+        Assert.Equal([100, 100, 200, 300, 400, 500, 600, 600, 700], _fired);
     }
 
     [Fact]
