@@ -12,8 +12,8 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         Sqlite = "3b0a229", Level1 = "b1d9c69", Level2 = "f25ee63f", Level3 = "4df91d9d", Level4 = "39e99fdf",
         Level5 = "048ced1d";
 
-    /// <summary>The commits of 0.7 and 0.8, which have the same feature level as 0.6.</summary>
-    public const string Release07 = "4918ab9e", Release08 = "2702c442";
+    /// <summary>The commits of 0.7 to 0.9, which have the same feature level as 0.6.</summary>
+    public const string Release07 = "4918ab9e", Release08 = "2702c442", Release09 = "8dc96f0a";
 
     private static readonly TimeSpan LongestBuild = TimeSpan.FromMinutes(15);
 

@@ -19,7 +19,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     /// <summary>All nodes run today's version before the first one goes back, on the same data folder.</summary>
     [Theory, Tier(3)]
     [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08)]
+    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
     public async Task A_rolling_upgrade_and_the_way_back_lose_nothing(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -58,7 +58,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     /// <summary>The empty disks of 0.6 begin at level 1, and those of later releases at level 5.</summary>
     [Theory, Tier(3)]
     [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08)]
+    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
     public async Task A_new_cluster_forms_of_both_releases_and_the_older_one_opens_the_new_disk(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -75,7 +75,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     [Theory, Tier(3)]
     [InlineData(ReleasedProgram.Level1), InlineData(ReleasedProgram.Level2), InlineData(ReleasedProgram.Level3)]
     [InlineData(ReleasedProgram.Level4), InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08)]
+    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
     public async Task Kv_upgrades_a_release_whose_clients_and_backups_keep_working(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -86,7 +86,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, "up --detach");
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
-            var canRoll = commit is ReleasedProgram.Level5 or ReleasedProgram.Release07 or ReleasedProgram.Release08;
+            var canRoll = commit is ReleasedProgram.Level5 or ReleasedProgram.Release07 or ReleasedProgram.Release08
+                or ReleasedProgram.Release09;
             await (canRoll ? RollAsync(cluster) : RestartAllAsync(home));
             Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
