@@ -75,6 +75,15 @@ public sealed record ClusterConfiguration(
     /// </summary>
     public ClusterConfiguration Cancel() => new(ClusterId, ConfigurationEpoch + 1, Voters);
 
+    /// <summary>
+    /// Whether this configuration can result from an earlier one by changes of the voters. It cannot if it has a disk
+    /// that the earlier one had already dropped, because such a disk never votes again (rule R73).
+    /// </summary>
+    public bool MayDescendFrom(ClusterConfiguration earlier) =>
+        ClusterId == earlier.ClusterId && ConfigurationEpoch > earlier.ConfigurationEpoch
+        && Voters.Concat(Next).All(voter => voter.Joined > earlier.ConfigurationEpoch
+            || earlier.Voters.Contains(voter) || earlier.Next.Contains(voter));
+
     public bool Equals(ClusterConfiguration? other) =>
         other is not null && ClusterId == other.ClusterId && ConfigurationEpoch == other.ConfigurationEpoch
         && Voters.AsSpan().SequenceEqual(other.Voters.AsSpan()) && Next.AsSpan().SequenceEqual(other.Next.AsSpan())

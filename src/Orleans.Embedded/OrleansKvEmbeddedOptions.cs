@@ -213,7 +213,9 @@ public sealed class OrleansKvEmbeddedOptions
             Restore = RestoreFrom is { Length: > 0 } ? RestoreFrom : null,
             Backup = new BackupOptions(BackupFolder, (int)BackupInterval.TotalSeconds, BackupKeep)
                 .Resolved(clusterFile: null, nameof(BackupFolder)),
-            Advice = new("name it in the option Joining", "start this silo once with the option ReplaceLostDisk"),
+            Advice = new(
+                "name it in the option Joining", "start this silo once with the option ReplaceLostDisk",
+                "remove it by restarting every silo with \"\" in its place in Nodes"),
         }.Validated();
     }
 

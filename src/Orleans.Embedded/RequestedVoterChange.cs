@@ -59,17 +59,20 @@ internal sealed class RequestedVoterChange(
     private NodeId Self => host.Cluster.Self;
 
     /// <summary>
-    /// Keeps applying the requested change and logging its progress. Returns only when this node has been removed.
+    /// Keeps applying the requested change and logging its progress. Returns only when this node has been removed, and
+    /// the remaining ones no longer need it to learn that.
     /// </summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        for (; host.Voters is { Standing: not Standing.Removed } voters; await Task.Delay(Pause, time, cancellation))
+        for (; host.Voters is var voters and not { Standing: Standing.Removed, IsConfirmed: true };
+            await Task.Delay(Pause, time, cancellation))
         {
             if (voters.Standing != Standing.Voter) continue;
             var (add, remove) = (_joining - voters.Current, _leaving & voters.Current);
             if (!voters.Next.IsEmpty) Notice(State(voters));
             else if (!(add | remove).IsEmpty) Notice(await BeginAsync(add, remove, cancellation));
-            else if (voters.Filling.IsEmpty && voters.Current != _reported) Report(_reported = voters.Current);
+            else if (voters is { Filling.IsEmpty: true, IsConfirmed: true } && voters.Current != _reported)
+                Report(_reported = voters.Current);
         }
     }
 

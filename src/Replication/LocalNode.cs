@@ -26,14 +26,15 @@ internal sealed class LocalNode(
 
     public int Level => voters.Level;
 
+    public long ClearEpoch => replica.Store.State.Epoch;
+
     public Hello Hello => voters.Hello;
 
     public FrameStamp Stamp => voters.Stamp;
 
     public Hello HelloTo(NodeId peer) => voters.HelloTo(peer);
 
-    public Task MeetAsync(Hello theirs, bool isAnswer) =>
-        IsStranger(theirs.Node) ? Task.CompletedTask : voters.MeetAsync(theirs, isAnswer);
+    public Task MeetAsync(Hello theirs, bool isAnswer) => voters.MeetAsync(theirs, isAnswer);
 
     public FrameIdentity? IdentityFor(NodeId peer) => voters.IdentityFor(peer);
 
@@ -75,14 +76,6 @@ internal sealed class LocalNode(
         StoredPolicies = replica.PolicyVersion,
         Speed = background.SlowNodes.Report,
     });
-
-    /// <summary>
-    /// Whether to answer a node's hello but ignore its content, because the node is neither listed nor a voter, as
-    /// after its removal. That applies only while this node reaches a majority with other voters: otherwise its own
-    /// list of voters may be outdated.
-    /// </summary>
-    private bool IsStranger(NodeId node) => !voters.Listed.Contains(node) && !voters.IsOfCluster(node)
-        && voters.Quorum.Members.Count > 1 && health.HasMajority;
 
     private PeerReply.Unreachable? RefusalOf(PeerRequest request) => request switch
     {

@@ -105,6 +105,7 @@ internal sealed class ReplicaHealth(
                 NamesOf(change.Next), NamesOf(voters.Known!.NewDisks), change.Filling.IsEmpty ? "handover" : "filling",
                 change.Progress),
             Removed = change.Standing == Standing.Removed,
+            VotersConfirmed = change.IsConfirmed,
             ApplicationKeys = disk.ApplicationKeys,
         };
         return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
@@ -121,8 +122,8 @@ internal sealed class ReplicaHealth(
         var node = options.Node;
         // Programs up to 0.4 recognize the first two by their opening words.
         if (voters.NoVoteReason is { } reason)
-            return (ProblemCodes.NoVote, background.Levels.Obstacle is (ProblemCodes.OlderNodes, var older)
-                ? $"{node} has no vote: {reason}. But first: {older}"
+            return (ProblemCodes.NoVote, FirstStepWithoutVote() is { } first
+                ? $"{node} has no vote: {reason}. But first: {first}"
                 : $"{node} has no vote: {reason}");
         if (own.IsFilling)
             return (ProblemCodes.Filling,
@@ -136,6 +137,7 @@ internal sealed class ReplicaHealth(
             return (ProblemCodes.NotFormed, voters.Listed.Count > Limits.Voters
                 ? $"{node} has found no cluster among {voters.Listed}, and at most {Limits.Voters} nodes can form one"
                 : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster");
+        if (voters.CheckObstacle is { } awaited) return (ProblemCodes.DiskUnconfirmed, awaited);
         if (background.Levels.Obstacle is { } obstacle) return obstacle;
         var names = configuration.Current == configuration.Target
             ? configuration.Names
@@ -147,6 +149,15 @@ internal sealed class ReplicaHealth(
             ? (ProblemCodes.NoMajority, $"{node} reaches a majority of {names}, but too few of them have a vote yet")
             : (ProblemCodes.DiskUnconfirmed,
                 $"{node} is waiting for the other nodes to confirm that its disk is current");
+    }
+
+    /// <summary>What must happen before the operator follows the advice for a node without a vote; or null.</summary>
+    private string? FirstStepWithoutVote()
+    {
+        if (background.Levels.Obstacle is (ProblemCodes.OlderNodes, var older)) return older;
+        return voters.Standing == Standing.Removed && !voters.IsConfirmed(voters.Known)
+            ? $"keep {options.Node} running, because it has not yet seen a majority of the voters in that configuration"
+            : voters.CheckObstacle;
     }
 
     private string? Unlisted => cluster.Replicas.Quorum.Members - voters.Listed is { IsEmpty: false } missing

@@ -54,7 +54,7 @@ public sealed class ReplicaHost : IAsyncDisposable
             MaxScanDelay = TimeSpan.FromMilliseconds(options.Timing.Operation / 2),
         };
         Loops = new(options.Node, time, log, Replica.Fail);
-        _voters = new(options, Replica, log, fatal, time, noVote);
+        _voters = new(options, Replica, log, fatal, time, noVote) { HasMajority = () => _health!.HasMajority };
         var shifts = new ClockShifts();
         _links = new(
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
@@ -214,7 +214,11 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         var dropped = _voters.Listed - NodeSet.Of(nodes.Keys);
         if (dropped.Contains(Cluster.Self)) return $"it leaves out {Cluster.Self}, which is this node";
-        if (_voters.Known is not null && (dropped & Cluster.Replicas.Quorum.Members) is { IsEmpty: false } voters)
+
+        // A node that died while it was being added may be dropped, or two voters could wait for it forever (rule R41).
+        var quorum = Cluster.Replicas.Quorum;
+        var needed = quorum.Old.Names | quorum.Members.Where(node => _links.Find(node)?.Connection.HasGreeted == true);
+        if (_voters.Known is not null && (dropped & needed) is { IsEmpty: false } voters)
             return $"it leaves out the voter {voters}: remove a node from the cluster first, then from the list";
         _links.Set(nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         _voters.Nodes = nodes;

@@ -19,7 +19,8 @@ public sealed class NodeTests : ApiTest
             + "'certificateExpires':null,'expiringAuthority':null,"
             + "'featureLevel':null,'disk':null,'applicationKeys':null,"
             + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
-            + "'voters':null,'change':null,'stuckLock':null,'timeStep':null,'removed':false,'fileProblem':null,"
+            + "'voters':null,'change':null,'stuckLock':null,'timeStep':null,'removed':false,"
+            + "'votersConfirmed':null,'fileProblem':null,"
             + "'backup':null,'busyKeys':[]}",
             shown.Text.Replace('"', '\''));
     }

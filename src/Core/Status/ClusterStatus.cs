@@ -106,6 +106,12 @@ public sealed record ClusterStatus(
     public bool Removed { get; init; }
 
     /// <summary>
+    /// Whether the answering node has seen a majority of the voters store its configuration. After a change of nodes,
+    /// keep the removed ones running until this is true. Null if the node runs a release before 1.0.
+    /// </summary>
+    public bool? VotersConfirmed { get; init; }
+
+    /// <summary>
     /// Why the answering node has rejected its current cluster file; null if nothing is wrong with the file.
     /// </summary>
     public string? FileProblem { get; init; }

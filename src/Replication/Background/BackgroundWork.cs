@@ -20,6 +20,12 @@ internal sealed class BackgroundWork
     /// <summary>Milliseconds between two ticks.</summary>
     private const int TickInterval = 1000;
 
+    /// <summary>
+    /// Milliseconds before the reason for a delayed vote is logged. Nodes that start together have met by then.
+    /// </summary>
+    private const int QuietTime = 3000;
+
+    private readonly ILogger _log;
     private readonly Replica _replica;
     private readonly Voters _voters;
     private readonly ClusterContext _cluster;
@@ -41,6 +47,7 @@ internal sealed class BackgroundWork
         NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, LoopRunner loops,
         ILogger log, Func<bool> sampleSaturation, CancellationToken stop)
     {
+        _log = log;
         _replica = replica;
         _voters = voters;
         _cluster = cluster;
@@ -161,13 +168,20 @@ internal sealed class BackgroundWork
 
     /// <summary>
     /// Waits until this node first reaches a majority. From then on it does not stop when it meets a node of another
-    /// cluster.
+    /// cluster. Meanwhile, logs a wait that only the operator can end.
     /// </summary>
     private async Task AwaitMajorityAsync(Func<bool> hasMajority)
     {
+        var quietUntil = _cluster.Clock.Now + QuietTime;
+        string? reported = null;
         while (!_stop.IsCancellationRequested && !_voters.IsServing)
         {
             if (hasMajority()) _voters.Serve();
+            if (_cluster.Clock.Now >= quietUntil && _voters.CheckObstacle is { } obstacle && obstacle != reported)
+            {
+                Log.VoteDelayed(_log, obstacle);
+                reported = obstacle;
+            }
             await _cluster.Clock.PauseAsync(_cluster.Timing.Ping, _stop);
         }
     }

@@ -135,7 +135,10 @@ internal sealed class CatchUpService(
     {
         if (link.Status is not { } status || voters.Seen.Of(link.Node) is not { } shown) return null;
         var isReachedByDisk = shown.Disk == disk && status.LastChange <= shown.Seen;
-        return isReachedByDisk ? status : null;
+        if (!isReachedByDisk) return null;
+
+        // A peer that is still starting may be about to learn that it has no vote. Its clear must not spread (R172).
+        return status.HasVote ? status : status with { Epoch = ReplicaState.Initial.Epoch };
     }
 
     /// <summary>

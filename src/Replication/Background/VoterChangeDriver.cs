@@ -47,7 +47,10 @@ internal sealed class VoterChangeDriver(
             var isJoint = known is { IsJoint: true };
             return new(
                 standing, known?.ConfigurationEpoch ?? 0, known?.Current ?? default, isJoint ? known!.Target : default,
-                filling, Progress(filling), isJoint ? _problem : null);
+                filling, Progress(filling), isJoint ? _problem : null)
+            {
+                IsConfirmed = voters.IsConfirmed(known),
+            };
         }
     }
 

@@ -95,7 +95,10 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (cluster.Node.IsOutside)
             return new(known.Target, false, $"{self} is not a voter: ask one of {known.Target}.");
         if (links.All.FirstOrDefault(link => link.IsVoting) is not { } voter)
-            return new(known.Target, false, $"{self} has no vote, and no voter answers: start the other nodes.", true);
+        {
+            var problem = voters.CheckObstacle ?? $"{self} has no vote, and no voter answers: start the other nodes";
+            return new(known.Target, false, $"{problem}.", true);
+        }
         if (await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
         var lost = UndecidedVoterChange.Message($"{self} passed the request to {voter.Node}, which did not answer.");
@@ -132,11 +135,26 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             // Only the stored configuration proves that this disk accepted the invitation, and so was empty. Old rows
             // could bring back keys whose tombstones have been erased (rule R73).
             var hasAccepted = answer.DiskId == disk.DiskId && !answer.IsLost && mine.Equals(answer.Configuration);
-            if (!hasAccepted)
-                return $"{disk.Node} is not ready to be added: it must reach a majority of {mine.Current}, and have an"
-                    + " empty data folder of its own.";
+            if (!hasAccepted) return WhyNotReady(mine, answer);
         }
         return null;
+    }
+
+    /// <summary>Explains why a new disk has not accepted its invitation.</summary>
+    private string WhyNotReady(ClusterConfiguration mine, Hello answer)
+    {
+        var node = answer.Node;
+        if (mine.Current != NodeSet.Of(cluster.Self).With(node))
+            return $"{node} is not ready to be added: it must reach a majority of {mine.Current}, and have an empty"
+                + " data folder of its own.";
+
+        // One of two voters is not a majority, so the new disk waits for all nodes of its cluster file (rule R41).
+        var others = NodeSet.First(NodeId.Last).Where(answer.Lists) - mine.Current;
+        var absent = others.Where(other => links.Find(other)?.Connection.HasGreeted != true);
+        return absent.IsEmpty
+            ? $"{node} is not ready to be added: it must reach {others.With(cluster.Self)}, and have an empty data"
+                + " folder of its own."
+            : $"{VoteCheck.Explain(node, absent, NodeSet.Of(cluster.Self), voters.Advice)}.";
     }
 
     /// <returns>Null if the proposed configuration was chosen; otherwise a message for the operator.</returns>

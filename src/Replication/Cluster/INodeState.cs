@@ -9,6 +9,12 @@ public interface INodeState
     /// </summary>
     bool HasVote { get; }
 
+    /// <summary>
+    /// Whether this node knows that its disk has no vote. Unlike a voter that is still starting, it must not use its
+    /// own rows, which may be empty or from a different history (rule R172).
+    /// </summary>
+    bool IsNonVoter => false;
+
     /// <summary>Whether the cluster has no voter of this node's name: it was removed, or has not been added.</summary>
     bool IsOutside { get; }
 

@@ -22,6 +22,21 @@ internal sealed class MetPeers(SeenDisks seen)
     /// <summary>Describes the evidence that the sender's disk has lost synced data; null if there is none.</summary>
     public string? Contradiction(Hello hello) => seen.Contradiction(hello.Node, hello.DiskId, hello.Starts);
 
+    /// <summary>The peers that are voters in the given configuration or a later one, and have stored it.</summary>
+    public NodeSet HoldersOf(ClusterConfiguration configuration) => Holders(configuration, Hellos);
+
+    /// <summary>
+    /// Whether a majority of a configuration's voters is known to have stored it, or has gone beyond it (rule R174).
+    /// </summary>
+    /// <param name="own">This node's own handshake message.</param>
+    public bool IsConfirmed(ClusterConfiguration configuration, Hello own)
+    {
+        // A later configuration was chosen by a majority that had stored this one (rule R72).
+        var next = configuration with { ConfigurationEpoch = configuration.ConfigurationEpoch + 1 };
+        return configuration.ToQuorum().IsMet(Holders(configuration, Hellos.Append(own)))
+            || !Holders(next, Hellos.Append(own)).IsEmpty;
+    }
+
     /// <summary>
     /// The peer's last handshake message, if its disk is not marked as lost and this node has recorded its current
     /// boot; otherwise null.
@@ -39,4 +54,10 @@ internal sealed class MetPeers(SeenDisks seen)
     public bool IsRefused(NodeId peer, ClusterConfiguration? configuration) =>
         _hellos.TryGetValue(peer, out var hello)
         && (hello.IsLost || configuration?.HasMember(peer, hello.DiskId) == false || Contradiction(hello) is not null);
+
+    private NodeSet Holders(ClusterConfiguration configuration, IEnumerable<Hello> hellos) => NodeSet.Of(hellos
+        .Where(hello => hello.Configuration is { } theirs && theirs.ClusterId == configuration.ClusterId
+            && theirs.ConfigurationEpoch >= configuration.ConfigurationEpoch
+            && theirs.HasMember(hello.Node, hello.DiskId) && Contradiction(hello) is null)
+        .Select(hello => hello.Node));
 }

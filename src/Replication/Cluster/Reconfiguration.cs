@@ -81,7 +81,8 @@ internal static class Reconfiguration
         var target = change.AppliedTo(mine.Current);
         if ((change.Add & change.Remove) is { IsEmpty: false } both) return $"{both} cannot be both added and removed.";
         if (change.Replace - (mine.Current & target) is { IsEmpty: false } unknown)
-            return $"There is no node {unknown} whose disk could be replaced: the voters are {mine.Current}.";
+            return $"There is no node {unknown} whose disk could be replaced: the voters are {mine.Current}. To give"
+                + " a vote to another node, add it.";
         if (target.IsEmpty) return "A cluster needs at least one voter.";
         if (target.Count > Limits.Voters) return $"That would be {target.Count} voters: use 1 to {Limits.Voters}.";
         return !change.Replace.IsEmpty && mine.Voters.Length < 2
@@ -118,8 +119,7 @@ internal static class Reconfiguration
         if (!quorum.New.HasMajority(up))
             return $"{survey.Self} does not reach {next.Target - up}: a majority of {next.Target} must be up.";
         foreach (var (node, met) in survey.Met.OrderBy(met => met.Key))
-            if ((up.Where(other => !met.Configured.Split(',').Contains($"{other}")) & (next.Target | next.Current))
-                is { IsEmpty: false } missing)
+            if ((up.Where(other => !met.Lists(other)) & (next.Target | next.Current)) is { IsEmpty: false } missing)
                 return $"{node} has no address for {missing} yet: give it the new list of nodes.";
         return null;
     }

@@ -36,4 +36,5 @@ public sealed record ReplicaOptions(
 /// <summary>What an operator has to do for a node without a vote.</summary>
 /// <param name="Add">How to add a node to the cluster.</param>
 /// <param name="Replace">How to give a node's new disk its vote.</param>
-public sealed record VoteAdvice(string Add, string Replace);
+/// <param name="Unlist">How to take nodes that are gone out of the list of nodes.</param>
+public sealed record VoteAdvice(string Add, string Replace, string Unlist);

@@ -4,38 +4,100 @@ namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
 /// Delays voting after a start, until the peers have had a chance to report that this disk is an outdated copy or is no
-/// longer a voter (rule R41). Not thread-safe, except for <see cref="IsOver"/>.
+/// longer a voter (rule R41). Once the check is over, it stays over.
 /// </summary>
-/// <param name="wait">How long to wait for the remaining nodes once a majority has answered.</param>
-internal sealed class VoteCheck(NodeId self, Guid disk, TimeSpan wait, TimeProvider time)
+internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider time)
 {
-    private readonly Dictionary<NodeId, Guid> _answered = new() { [self] = disk };
+    /// <summary>The nodes that have answered, with their disks.</summary>
+    private readonly Dictionary<NodeId, Guid> _answered = new() { [options.Node] = disk };
+
+    /// <summary>The objections of peers that are not fully trusted. They count while these keep answering.</summary>
+    private readonly SortedDictionary<NodeId, string> _objections = [];
+    private readonly Lock _gate = new();
     private volatile bool _isOver;
+    private volatile string? _obstacle;
     private bool _isWaiting;
+    private bool _hasWaited;
+    private bool _isDisputed;
 
     public bool IsOver => _isOver;
 
-    /// <summary>Records that a peer with the given disk has answered this process's handshake.</summary>
-    public void Answered(NodeId peer, Guid peerDisk) => _answered[peer] = peerDisk;
+    /// <summary>Instructions for the operator if the check may never end without help; otherwise null.</summary>
+    public string? Obstacle => _obstacle;
+
+    /// <summary>Explains why a node waits for nodes that are not voters, and how to end the wait.</summary>
+    /// <param name="survivor">The one of two voters that still has its disk.</param>
+    public static string Explain(NodeId waiting, NodeSet awaited, NodeSet survivor, VoteAdvice? advice)
+    {
+        var unlist = advice?.Unlist ?? $"remove {awaited} from the cluster file of every node";
+        return $"{waiting} is waiting for an answer from {awaited}, to rule out that the data of {survivor} is"
+            + $" outdated. Start {awaited}, or {unlist}. Removing is safe if {survivor} has its current data folder,"
+            + " and not an older copy or a disk that was replaced";
+    }
+
+    /// <summary>Records that a peer has answered this process's handshake.</summary>
+    /// <param name="objection">See <see cref="HelloVerdict.Objection"/>.</param>
+    public void Answered(NodeId peer, Guid peerDisk, string? objection)
+    {
+        lock (_gate)
+        {
+            _answered[peer] = peerDisk;
+            if (objection is not null) _objections[peer] = objection;
+            else _objections.Remove(peer);
+        }
+    }
+
+    /// <summary>Records that a peer has stopped answering.</summary>
+    public void Lost(NodeId peer)
+    {
+        lock (_gate)
+            if (_objections.Remove(peer))
+                _answered.Remove(peer);
+    }
 
     /// <summary>Ends the check if all nodes have answered, or starts the final wait if a majority has.</summary>
     /// <param name="listed">The nodes of the cluster file: they may have become voters meanwhile.</param>
     public void Update(ClusterConfiguration configuration, NodeSet listed)
     {
-        if (_isOver) return;
-        var quorum = configuration.ToQuorum();
-        var answered = NodeSet.Of(_answered.Keys);
-        // Another disk under the name of a voter knows nothing of this one. New voters are not needed: if they are
-        // gone, the old ones must be able to cancel the change.
-        var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));
-        if (((listed | quorum.Members) - answered).IsEmpty) _isOver = true;
-        else if (quorum.Old.HasMajority(witnesses) && !_isWaiting) _ = WaitForTheRestAsync();
+        lock (_gate)
+        {
+            if (_isOver) return;
+            var answered = NodeSet.Of(_answered.Keys);
+
+            // A new voter is awaited only while it is listed: without it, the old ones must be able to cancel.
+            var awaited = (listed | configuration.Current) - answered;
+
+            // Another disk under the name of a voter knows nothing of this one.
+            var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));
+            var dispute = Dispute(listed);
+            _isDisputed = dispute is not null;
+            _isOver = !_isDisputed && (awaited.IsEmpty || _hasWaited);
+            if (!_isOver && !_isDisputed && !_isWaiting && configuration.ToQuorum().Old.HasMajority(witnesses))
+                _ = WaitForTheRestAsync();
+
+            // One of two voters has lost its disk. It is not enough that both names have answered: an old copy beside
+            // an empty disk looks the same, even if the cluster has grown since, and only the awaited nodes could tell.
+            var survivor = witnesses & configuration.Current;
+            var isStuck = !_isOver && !_isWaiting && configuration.Current.Count == 2 && survivor.Count == 1
+                && (awaited & configuration.Current).IsEmpty;
+            _obstacle = dispute ?? (isStuck ? Explain(options.Node, awaited, survivor, options.Advice) : null);
+        }
     }
+
+    private string? Dispute(NodeSet listed) => _objections.Where(objection => listed.Contains(objection.Key))
+        .Select(objection => $"{options.Node} does not vote, because {objection.Key} {objection.Value}."
+            + $" Either the data folder of {options.Node} is outdated, or one of the two folders has run in another"
+            + " cluster. Stop the node that has the wrong folder")
+        .FirstOrDefault();
 
     private async Task WaitForTheRestAsync()
     {
         _isWaiting = true;
-        await Task.Delay(wait, time);
-        _isOver = true;
+        await Task.Delay(TimeSpan.FromMilliseconds(options.Timing.Suspicion), time);
+        lock (_gate)
+        {
+            _hasWaited = true;
+            _isOver |= !_isDisputed;
+        }
     }
 }

@@ -12,7 +12,14 @@ namespace OrleansKv.Replication.Cluster;
 /// <param name="Problem">What the change waits for, if it is not the filling or the handover.</param>
 public sealed record VoterStatus(
     Standing Standing, long ConfigurationEpoch, NodeSet Current, NodeSet Next, NodeSet Filling, double? Progress,
-    string? Problem);
+    string? Problem)
+{
+    /// <summary>
+    /// Whether this node has seen a majority of the voters store this configuration. Until then, a voter that restarts
+    /// may need a removed node to learn that the change has ended (rule R174).
+    /// </summary>
+    public bool IsConfirmed { get; init; }
+}
 
 /// <summary>A node's role in its cluster.</summary>
 public enum Standing

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
 /// Tracks the cluster's voter configuration, and whether this node's disk has a vote. <see cref="MetPeers"/> judges the
-/// disks of its peers.
+/// disks of its peers, and <see cref="HelloJudge"/> what they report.
 /// </summary>
 internal sealed class Voters : ILocalIdentity, INodeState
 {
@@ -20,6 +20,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private readonly Formation _formation;
     private readonly Lock _gate = new();
     private readonly MetPeers _met;
+    private readonly HelloJudge _judge;
     private readonly TimeProvider _time;
     private readonly LogThrottle _refused;
     private readonly VoteCheck _check;
@@ -56,6 +57,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         _refused = new(time);
         _nodes = options.Nodes;
         _met = new(Seen);
+        _judge = new(_met, replica.Store, options, time);
         _level = replica.Store.Level;
         _releases = new(Current: NodeSet.Of(options.Node), default, default);
         var identity = replica.Store.Identity;
@@ -64,7 +66,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
             Origin = replica.Store.Origin,
             Advice = options.Advice,
         };
-        _check = new(options.Node, identity.DiskId, TimeSpan.FromMilliseconds(options.Timing.Suspicion), time);
+        _check = new(options, identity.DiskId, time);
         _known = _configuration = replica.Store.Configuration;
         if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);
         if (_configuration is { } stored) Apply(_formation.OnStored(stored));
@@ -76,6 +78,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     /// <summary>This disk has lost its vote. Raised under a lock.</summary>
     public event Action? VoteLost;
+
+    /// <summary>Whether this node and enough reachable peers have a vote.</summary>
+    public Func<bool> HasMajority { get; init; } = () => false;
 
     /// <summary>
     /// Whether this disk may vote. After a start it may not, until the peers have had a chance to report that it is an
@@ -108,6 +113,14 @@ internal sealed class Voters : ILocalIdentity, INodeState
         : default;
 
     public string? NoVoteReason => _loss ?? _notNamed;
+
+    public bool IsNonVoter => NoVoteReason is not null;
+
+    /// <inheritdoc cref="VoteCheck.Obstacle"/>
+    public string? CheckObstacle => _loss is null ? _check.Obstacle : null;
+
+    /// <inheritdoc cref="ReplicaOptions.Advice"/>
+    public VoteAdvice? Advice => _options.Advice;
 
     /// <inheritdoc cref="INodeState.IsOutside"/>
     public bool IsOutside => NoVoteReason is not null && _known is { } known && known.Find(_options.Node) is null;
@@ -209,7 +222,13 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public void NoteProgram(NodeId peer, PeerProgram? program)
     {
-        lock (_gate) _releases = _releases.With(peer, program);
+        lock (_gate)
+        {
+            _releases = _releases.With(peer, program);
+            if (program is not null) return;
+            _check.Lost(peer);
+            CheckAnswered();
+        }
     }
 
     public Hello HelloTo(NodeId peer)
@@ -227,6 +246,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public bool IsRefused(NodeId peer)
     {
         lock (_gate) return _met.IsRefused(peer, _configuration);
+    }
+
+    /// <inheritdoc cref="MetPeers.IsConfirmed"/>
+    public bool IsConfirmed(ClusterConfiguration? configuration)
+    {
+        lock (_gate) return configuration is not null && _met.IsConfirmed(configuration, Hello);
     }
 
     /// <summary>The configuration of the cluster, also of one that gives this disk no vote; null if unknown.</summary>
@@ -259,21 +284,30 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <inheritdoc cref="ILocalIdentity.MeetAsync"/>
     public async Task MeetAsync(Hello theirs, bool isAnswer)
     {
+        var hasMajority = Quorum.Members.Count > 1 && HasMajority();
+        HelloVerdict verdict;
         lock (_gate)
         {
+            // A node that is neither listed nor a voter, as after its removal, matters only without a majority.
+            if (hasMajority && !Listed.Contains(theirs.Node) && !IsOfCluster(theirs.Node)) return;
             if (_met.Contradiction(theirs) is { } reason)
             {
                 if (!isAnswer) return; // it may come from a copy elsewhere, or from a process that has ended
                 if (_refused.IsDue($"{theirs.Node} {reason}"))
                     Log.PeerWentBackward(_log, _options.Node, theirs.Node, reason);
             }
-            _met.Add(theirs);
-            if (theirs.Seen is { } seen) Compare(theirs.Node, seen);
-            if (theirs.Configuration is { } known) Learn(known);
-            else Apply(_formation.On(theirs, _configuration, IsServing));
+            // An old disk that runs at another address must not displace the voter that has its name.
+            if (isAnswer || IsMember(theirs) || _met.VotingDisk(theirs.Node, _configuration) is null) _met.Add(theirs);
+            verdict = _judge.Judge(theirs, isAnswer, _configuration, hasMajority, isStarting: !_check.IsOver);
+            if (verdict.Loss is { } evidence) MarkLost(theirs.Node, evidence);
+            if (theirs.Configuration is not { } known) Apply(_formation.On(theirs, _configuration, IsServing));
+            else if (verdict.FollowsConfiguration) Learn(known);
         }
-        // The answer to the hello has the new configuration, so that the stream can be opened without another one.
-        if (theirs.Configuration is not null) await ApplyAsync(() => StepAfter(theirs));
+        // The answer to the hello has the new configuration, so that the stream can be opened without another one. The
+        // configuration of another cluster is never adopted, but may show that this node has the wrong folder.
+        if (theirs.Configuration is { } other
+            && (verdict.FollowsConfiguration || other.ClusterId != _configuration?.ClusterId))
+            await ApplyAsync(() => StepAfter(theirs));
 
         // Store the peer's start before any of its replies count. Otherwise this node could crash, forget that start,
         // and then trust an older copy of the peer's disk (rule R38).
@@ -284,7 +318,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         {
             // Only an answer to this process's hello counts. Any other hello may be old, and omit what the peer has
             // since seen of this disk (rule R41).
-            _check.Answered(theirs.Node, theirs.DiskId);
+            _check.Answered(theirs.Node, theirs.DiskId, verdict.Objection);
             CheckAnswered();
         }
     }
@@ -316,20 +350,13 @@ internal sealed class Voters : ILocalIdentity, INodeState
         !theirs.IsLost && Known?.HasMember(theirs.Node, theirs.DiskId) == true;
 
     /// <summary>
-    /// Checks this disk against what a peer remembers of it. If the peer has seen more than the disk holds, the disk
-    /// has lost promises and never votes again (rule R40). A peer that remembers less proves nothing.
+    /// Records that a peer has seen more than this disk holds. The disk has lost promises, and never votes again (rule
+    /// R40).
     /// </summary>
-    private void Compare(NodeId peer, PeerStart seen)
+    private void MarkLost(NodeId peer, string reason)
     {
-        var mine = _replica.Store.Identity;
-
-        // A disk that is being replaced is checked too, because a cancel would give it its vote back (rule R170).
+        // A disk that is being replaced is marked too, because a cancel would give it its vote back (rule R170).
         if (_loss is not null) return;
-
-        // The peer may remember the disk that this one has replaced, whose starts say nothing about this one.
-        var isAboutThisDisk = seen.Node == _options.Node && seen.Disk == mine.DiskId;
-        if (!isAboutThisDisk) return;
-        if (mine.Starts.Contradicts(seen) is not { } reason) return;
         var replace = _options.Advice?.Replace ?? $"kv node replace {_options.Node}";
         var loss =
             $"its disk went backward: {peer} remembers that {reason}. The data folder was restored from an older copy, "
@@ -409,8 +436,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
                 break;
             case FormationStep.Leave { Configuration: var next } when MayAdopt(next):
                 LoseVote(
-                    $"it was removed from the cluster, whose voters are {next.Target}. Stop it; to add it again, start"
-                    + " it with an empty data folder");
+                    $"it was removed from the cluster, whose voters are {next.Target}. Stop it once a majority of them"
+                    + $" is in configuration {next.ConfigurationEpoch}; to add it again, start it with an empty data"
+                    + " folder");
                 _adopting = AdoptAsync(next, _loss);
                 break;
             case FormationStep.NoVote { Reason: var reason, In: var other } when _loss is null && IsNews(other):

@@ -40,6 +40,9 @@ internal static partial class Log
         + "those nodes, and repeat the change")]
     public static partial void ChangeCanceled(ILogger log, NodeId node, NodeSet next, NodeSet absent, double seconds);
 
+    [LoggerMessage(9, LogLevel.Warning, "{Obstacle}")]
+    public static partial void VoteDelayed(ILogger log, string obstacle);
+
     [LoggerMessage(10, LogLevel.Information, "{Node} is connected to {Peer} ({Address})")]
     public static partial void Connected(ILogger log, NodeId node, NodeId peer, string address);
 

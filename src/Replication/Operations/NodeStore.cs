@@ -155,17 +155,25 @@ public sealed class NodeStore : INodeStore
 
     /// <summary>
     /// Serves a get with local consistency. A replica with a full disk falls behind, and may hold a value that was
-    /// purged long ago, so it answers alone only if no majority does (rule R111).
+    /// purged long ago, so it answers alone only if no majority does (rule R111). A non-voter never answers alone:
+    /// its rows may be missing, or from a different history (rule R172).
     /// </summary>
     private async ValueTask<ReadResult> ReadLocalAsync(Key key, CancellationToken cancellation)
     {
+        if (_cluster.Node.IsNonVoter && _cluster.Refusals.NotServing is null)
+            return await ReadMajorityAsLocalAsync(key, _cluster.Clock.Deadline, cancellation);
         if (!await _replica.Rows.EnsureInMemoryAsync(key, _cluster.Clock))
             return new ReadResult.Unavailable(RowFetching.TooSlow.Reason);
         if (_replica.Store.Room < DiskRoom.Full || !_cluster.Replicas.ReachesMajority)
             return ReadOwnReplica(key);
-        var read = await _parts.Reads.GetAsync(key, _cluster.Clock.RoundEnd).WaitAsync(cancellation);
-        if (read is ReadResult.Found found) return found with { Confirmed = false };
+        var read = await ReadMajorityAsLocalAsync(key, _cluster.Clock.RoundEnd, cancellation);
         return read is ReadResult.Unavailable ? ReadOwnReplica(key) : read;
+    }
+
+    private async Task<ReadResult> ReadMajorityAsLocalAsync(Key key, Deadline deadline, CancellationToken cancellation)
+    {
+        var read = await _parts.Reads.GetAsync(key, deadline).WaitAsync(cancellation);
+        return read is ReadResult.Found found ? found with { Confirmed = false } : read;
     }
 
     /// <summary>Reads the value in this node's replica, which may be stale, or never be chosen.</summary>

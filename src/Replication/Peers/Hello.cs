@@ -42,6 +42,9 @@ public sealed record Hello(
     /// </summary>
     public Guid? Invites { get; init; }
 
+    /// <summary>Whether the sender's cluster file has the node.</summary>
+    public bool Lists(NodeId node) => Configured.Split(',').Contains($"{node}");
+
     public byte[] Encode()
     {
         var to = new ByteWriter();

@@ -3,6 +3,9 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>This node, as its peer server uses it.</summary>
 internal interface ILocalNode : ILocalIdentity
 {
+    /// <summary>The clear epoch of this node's replica. It never decreases.</summary>
+    long ClearEpoch { get; }
+
     /// <summary>Answers a request of a peer. Must not block: it is called by the reader of the stream.</summary>
     void Answer(PeerRequest request, Action<PeerReply> reply);
 

@@ -58,8 +58,8 @@ internal sealed class PeerSession(
         Volatile.Write(ref _heard, _heard + 1);
         var responder = new Responder(this, id);
 
-        // A disk without a vote could reuse a ballot for a different entry, so its node may only read (rule R36).
-        if (!_mayPropose && NeedsVote(request)) responder.Respond(ReadsOnly);
+        // A non-voter could reuse a ballot for a different entry, or spread a clear of its own (rules R36 and R172).
+        if (!_mayPropose && !NonVoterRequests.IsAllowed(request, self.ClearEpoch)) responder.Respond(ReadsOnly);
         else if (request is PeerRequest.Protocol protocol) self.Answer(protocol, responder);
         else self.Answer(request, responder.Respond);
     }
@@ -78,10 +78,6 @@ internal sealed class PeerSession(
         if (!_mayPropose && stamp.Start != Guid.Empty)
             throw new IOException("The sender has restarted since it introduced itself, or claims to be another node.");
     }
-
-    private static bool NeedsVote(PeerRequest request) =>
-        request is PeerRequest.Protocol { Request: not (Request.Read or Request.AskEpoch) } or PeerRequest.HandOver
-            or PeerRequest.Heads { Seal: not null } or PeerRequest.Drain;
 
     /// <summary>
     /// Queues a reply for sending. Usually called on the thread of the writer. A reply is dropped when too many bytes

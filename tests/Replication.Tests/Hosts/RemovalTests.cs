@@ -32,6 +32,26 @@ public sealed class RemovalTests
         Assert.Equal("v", await cluster.GetAsync("B", "k"));
     }
 
+    /// <summary>A and B were adding C, when C died and B lost its disk (rule R41).</summary>
+    [Fact]
+    public async Task A_dead_new_voter_can_be_taken_out_of_the_list_while_the_nodes_wait_for_it()
+    {
+        await using var cluster = new HostCluster("A", "B", "C");
+        var (a, b, c) = (NodeId.Parse("A"), NodeId.Parse("B"), NodeId.Parse("C"));
+        ClusterConfiguration two =
+            new(Guid.NewGuid(), 1, [new(a, cluster.Disks["A"].Identity.DiskId), new(b, Guid.NewGuid())]);
+        var adding = two.Begin(NodeSet.First(3), new Dictionary<NodeId, Guid> { [c] = Guid.NewGuid() });
+        cluster.Disks["A"].Commit(new() { Configuration = adding });
+        foreach (var name in new[] { "A", "B" }) await cluster.StartAsync(name);
+        await Poll.UntilAsync("A waits for C", () => cluster["A"].Status.ProblemCode == "disk-unconfirmed");
+        Assert.Contains("remove C from the cluster file", cluster["A"].Status.Problem, StringComparison.Ordinal);
+
+        var without = "A B".Split(' ').ToDictionary(NodeId.Parse, name => ("127.0.0.1:1", cluster.PeerAddress(name)));
+        Assert.All(cluster.Hosts.Values, host => Assert.Null(host.SetNodes(without)));
+        Assert.Null(await cluster["A"].ReplaceAsync(b, TimeSpan.FromSeconds(30)));
+        await cluster.ReadyAsync("A", "B");
+    }
+
     /// <summary>Pings deliver a clear as well, so no scenario shows that a page must (rule R75).</summary>
     [Fact]
     public async Task A_replica_stores_the_seal_the_floor_and_the_clear_epoch_of_a_page_before_it_answers()

@@ -322,6 +322,8 @@ public sealed class PeerLinkTests : IAsyncDisposable
 
         public int Level => FeatureLevel.Latest;
 
+        public long ClearEpoch => ReplicaState.Initial.Epoch;
+
         public Hello Hello => new(
             NodeId.Parse(name), Cluster.Find(NodeId.Parse(name))!.DiskId, "A,B", true, Cluster);
 

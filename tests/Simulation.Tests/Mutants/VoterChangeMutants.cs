@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication;
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Replicas;
@@ -79,11 +78,11 @@ internal static class VoterChangeMutants
         In("old-copy-after-cancel", "the record of a new disk overwrites that of the disk that it replaces", new(
             typeof(SeenDisks), "AdmitAsync", "admitted.Replaced = FindReplaced(peer, disk);", "")),
         In("old-copy-before-cancel", "a disk that is being replaced is not checked", new(
-            typeof(Voters), "Compare", "_loss is not null", "NoVoteReason is not null")),
+            typeof(Voters), "MarkLost", "_loss is not null", "NoVoteReason is not null")),
         In("old-copy-of-new-disk", "the record of a replaced disk outlasts the change", new(
             typeof(SeenDisks), "AddAllTo", "entry.Replaced = FindReplaced(entry.Node, entry.Disk);", "")),
         In("unlisted", "a removed node is believed", new(
-            typeof(LocalNode), "IsStranger", "Members.Count > 1", "Members.Count > 9")),
+            typeof(Voters), "MeetAsync", "if (hasMajority && !Listed", "if (!hasMajority && !Listed")),
     ];
 
     /// <summary>Rules R75 and R117.</summary>

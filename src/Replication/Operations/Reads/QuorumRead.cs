@@ -54,7 +54,10 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         _quorum = cluster.Replicas.Quorum;
         _roundEnd = deadline.NotAfter(cluster.Clock.RoundEnd); // a longer read leaves no time to propose
         _tally = new(_quorum);
-        Epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
+
+        // Without a vote, this disk's clear epoch may be one that the voters never had, and older releases would adopt
+        // it. Such a read starts from the first epoch, and learns the current one from the refusals (rule R172).
+        Epoch = ClearEpochs.Of(key, cluster.Node.HasVote ? cluster.Terms.Epoch : ReplicaState.Initial.Epoch);
     }
 
     public Task<ProvenEntry?> Task => _done.Task;
@@ -294,6 +297,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             {
                 Epoch = _tally.StaleEpoch,
                 Turn = Turn + 1,
+                Held = Held,
                 Trace = Trace,
             }.Start();
     }

@@ -154,6 +154,8 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
 
     public int Level => self.Level;
 
+    public long ClearEpoch => self.ClearEpoch;
+
     public Hello Hello => self.Hello;
 
     public FrameStamp Stamp => self.Stamp;

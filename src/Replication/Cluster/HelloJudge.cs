@@ -1,0 +1,123 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Replication.Cluster;
+
+/// <summary>
+/// Decides how far this node believes a peer's handshake (rule R173). A disk that has run in a test cluster remembers
+/// starts and voters that the real cluster never had. The same report from a real voter means that this node's own disk
+/// is outdated. Where the two cannot be told apart, the handshake must not cause a lasting change.
+/// </summary>
+/// <remarks>Not thread-safe: <see cref="Voters"/> calls it under its lock.</remarks>
+internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOptions options, TimeProvider time)
+{
+    /// <summary>
+    /// How many suspicion times without a majority count as isolation. A start takes one if a node is down (rule R41).
+    /// </summary>
+    private const int IsolationSuspicions = 3;
+
+    /// <summary>The peers whose last answers contradict this disk, except those that have lost their votes.</summary>
+    private NodeSet _objectors;
+
+    /// <summary>When a hello first arrived while this node had no majority; null if it had one at the last.</summary>
+    private long? _isolatedSince;
+
+    private enum Trust
+    {
+        /// <summary>The sender is known to have no vote, and to know nothing that the voters do not.</summary>
+        None,
+
+        /// <summary>Either the sender's disk or this one may be the wrong one.</summary>
+        Doubtful,
+
+        /// <summary>The sender is a voter.</summary>
+        Full,
+    }
+
+    /// <param name="isAnswer">Whether the hello answers one of this process, at a listed address.</param>
+    /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
+    /// <param name="hasMajority">Whether this node reaches a majority that includes other voters.</param>
+    /// <param name="isStarting">Whether this node's <see cref="VoteCheck"/> is still open.</param>
+    public HelloVerdict Judge(
+        Hello theirs, bool isAnswer, ClusterConfiguration? mine, bool hasMajority, bool isStarting)
+    {
+        var evidence = EvidenceOfLoss(theirs);
+        if (isAnswer) _objectors -= NodeSet.Of(theirs.Node);
+        if (isAnswer && evidence is not null && !theirs.IsLost) _objectors = _objectors.With(theirs.Node);
+        var isIsolated = NoteIsolation(hasMajority);
+        var trust = TrustIn(theirs, mine);
+        if (trust == Trust.Full) return new() { Loss = evidence, FollowsConfiguration = true };
+
+        // A copy of a whole cluster trusts none of the real voters. Their majority shows it that it is the copy.
+        if (evidence is not null && isStarting && IsOutvoted(theirs)) return new() { Loss = evidence };
+        if (trust == Trust.None) return default;
+        if (evidence is not null) return new() { Objection = $"remembers that {evidence}" };
+        if (met.Contradiction(theirs) is not null) return default;
+
+        // This node may have missed a change of voters, and only one of the new ones may be there to tell it.
+        var dropsThisDisk = theirs.Configuration is { } later && later.ConfigurationEpoch > mine!.ConfigurationEpoch
+            && !later.HasMember(options.Node, store.Identity.DiskId);
+        return new()
+        {
+            Objection = dropsThisDisk ? "has a later configuration without this disk" : null,
+            FollowsConfiguration = isIsolated,
+        };
+    }
+
+    private Trust TrustIn(Hello hello, ClusterConfiguration? mine)
+    {
+        // A copy and the disks of the real cluster contradict each other, so a contradiction alone decides nothing.
+        var isMember = mine?.HasMember(hello.Node, hello.DiskId) == true;
+        if (met.Contradiction(hello) is not null) return isMember && !hello.IsLost ? Trust.Doubtful : Trust.None;
+        if (mine is null) return Trust.Full;
+
+        // A voter that has just been removed reports its disk as lost, and may be the first to know of its removal.
+        var theirs = hello.Configuration;
+        var isMemberThere = theirs?.HasMember(hello.Node, hello.DiskId) == true;
+        if (isMember) return hello.IsLost && isMemberThere ? Trust.Doubtful : Trust.Full;
+
+        // The sender was added later, either here or in a test cluster. A single voter has no one else to ask.
+        if (hello.IsLost || !isMemberThere || !theirs!.MayDescendFrom(mine)) return Trust.None;
+        return mine.Voters.Length == 1 || theirs.ToQuorum().IsMet(met.HoldersOf(theirs)) ? Trust.Full : Trust.Doubtful;
+    }
+
+    /// <summary>Describes how a peer's memory of this disk contradicts the disk; null if it does not (R40).</summary>
+    private string? EvidenceOfLoss(Hello theirs)
+    {
+        // The peer may remember the disk that this one has replaced, whose starts say nothing about this one.
+        var mine = store.Identity;
+        return theirs.Seen is { } seen && seen.Node == options.Node && seen.Disk == mine.DiskId
+            ? mine.Starts.Contradicts(seen)
+            : null;
+    }
+
+    /// <summary>Whether a majority of the voters in a peer's configuration contradicts this disk.</summary>
+    private bool IsOutvoted(Hello theirs) =>
+        theirs.Configuration is { Voters.Length: > 1 } other && other.ToQuorum().IsMet(_objectors);
+
+    /// <summary>Tracks the time without a majority, which is normal for a moment after a start.</summary>
+    /// <returns>Whether it has lasted long enough for the voters to have answered, if they were up.</returns>
+    private bool NoteIsolation(bool hasMajority)
+    {
+        _isolatedSince = hasMajority ? null : _isolatedSince ?? time.GetTimestamp();
+        return _isolatedSince is { } since
+            && time.GetElapsedTime(since).TotalMilliseconds >= IsolationSuspicions * options.Timing.Suspicion;
+    }
+}
+
+/// <summary>What a node takes from a peer's handshake. The default takes nothing.</summary>
+internal readonly record struct HelloVerdict
+{
+    /// <summary>The evidence by which this disk loses its vote for good; null if there is none.</summary>
+    public string? Loss { get; init; }
+
+    /// <summary>
+    /// Why this node must not begin to vote while the sender keeps answering; null if it may. In a message, the text
+    /// follows the sender's name.
+    /// </summary>
+    public string? Objection { get; init; }
+
+    /// <summary>Whether this node may adopt the sender's configuration, if that is later than its own.</summary>
+    public bool FollowsConfiguration { get; init; }
+}
