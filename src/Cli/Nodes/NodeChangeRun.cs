@@ -172,9 +172,9 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         {
             await _cluster.PollLaterAsync(cancellation);
             var status = _cluster.Newest;
-            // These statuses can be trusted: a ready voter shares its configuration with a majority, and a removed node
-            // has learned a committed one.
-            if (status is { Change: null } and ({ Ready: true } or { Removed: true }))
+            // A removed node may know the end of the change before the remaining voters do. They then need it to learn
+            // that end, so it must not be dismissed yet.
+            if (status is { Change: null } and ({ Ready: true } or { Removed: true }) && _cluster.IsConfirmed(status))
             {
                 if (change.IsDoneIn(status)) return status;
                 if (status.ConfigurationEpoch > epoch && status.Voters is not null && !MayJoin(change)) return status;
@@ -184,7 +184,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
                 throw new CliException(
                     ExitCode.Unknown,
                     $"No node has had a majority for {patience.TotalSeconds:0.###} s; 'kv doctor' says why. "
-                    + MayContinue);
+                    + (change.Remove.Count > 0 ? $"Keep {Text(change.Remove)} running. " : "") + MayContinue);
             if (Progress(change, status) is { } line) Show(line);
         }
     }

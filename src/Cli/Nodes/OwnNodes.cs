@@ -43,9 +43,11 @@ internal sealed class OwnNodes(Terminal terminal, LocalCluster cluster, bool jso
         // A node that already waits keeps its disk: an earlier request with an unknown outcome may name that disk.
         bool IsWaiting(string node) => seen.Of(node) is { Removed: false } own && own.IsOutside();
         string[] outside = [.. nodes.Where(node => !status.HasMember(node) && !IsWaiting(node))];
-        // Nodes without a majority may have missed the change that made this folder a voter's.
+        // Nodes without a majority may have missed the change that made this folder a voter's, or may still need a
+        // removed node to learn of its removal.
+        bool IsDismissed(string node) => seen.Of(node) is { Removed: true } own && seen.IsConfirmed(own);
         if (!seen.Answers.Any(answer => answer.Ready)
-            && outside.FirstOrDefault(node => HasData(node) && seen.Of(node)?.Removed != true) is { } unsure)
+            && outside.FirstOrDefault(node => HasData(node) && !IsDismissed(node)) is { } unsure)
             throw new CliException(
                 ExitCode.NotReady,
                 $"{unsure} has a data folder, and no node is ready to confirm that {unsure} is not a voter. Nothing "

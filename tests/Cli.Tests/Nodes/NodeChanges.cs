@@ -87,9 +87,27 @@ public sealed class NodeChanges : IAsyncLifetime
     [Fact]
     public async Task If_only_the_removed_node_is_in_reach_the_new_one_is_left_unchecked_with_a_warning()
     {
-        ReportNewVoter(_cluster.A.Status with { Ready = false, Removed = true }, () => "up");
+        ReportNewVoter(_cluster.A.Status with { Ready = false, Removed = true, VotersConfirmed = true }, () => "up");
         Assert.Equal(0, await _terminal.RunAsync("node", "add", "F"));
         Assert.Contains("no voter is in reach", $"{_terminal.Error}");
+    }
+
+    /// <summary>The remaining voters do not answer. Releases before 1.0 do not say what those have stored.</summary>
+    [Theory]
+    [InlineData(true, 0), InlineData(false, 5), InlineData(null, 5)]
+    public async Task A_removed_node_is_dismissed_only_once_the_voters_know_of_it(bool? confirmed, int code)
+    {
+        _cluster.Fault = async context =>
+        {
+            context.Response.Headers["Served-By"] = "OrleansKv";
+            var removed = _cluster.A.Status with { Ready = false, Removed = true, Voters = ["B"] };
+            if (context.Request.Method == "POST") context.Response.StatusCode = 204;
+            else await context.Response.WriteAsJsonAsync(removed with { VotersConfirmed = confirmed });
+            return true;
+        };
+        Assert.Equal(code, await _terminal.RunAsync("node", "remove", "A", "--timeout", "3"));
+        Assert.Equal(code == 0, $"{_terminal.Out}".Contains("You can stop A now", StringComparison.Ordinal));
+        Assert.Equal(code != 0, $"{_terminal.Error}".Contains("Keep A running", StringComparison.Ordinal));
     }
 
     [Fact]
