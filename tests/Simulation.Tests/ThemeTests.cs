@@ -76,6 +76,26 @@ public sealed class ThemeTests
         Demand(replaced >= 7 && back > 0, $"{replaced} disks were replaced, and {back} of the old ones came back");
     }
 
+    /// <remarks>Rules R172 and R173.</remarks>
+    [Theory, Trait("Part", "voters")]
+    [InlineData("old-disks"), InlineData("copied-folders")]
+    public void An_old_disk_or_a_diverged_copy_changes_no_voter(string theme)
+    {
+        var started = new List<int>();
+        Search.OfHosts(world => started.Add(Math.Max(world.Copies.Count, world.Copier.Started)))
+            .Run(theme, usually: 8, inLongRuns: 300);
+        Demand(started.Sum() >= started.Count / 4, $"{started.Sum()} old disks or copies were started");
+    }
+
+    /// <remarks>Rules R41 and R174.</remarks>
+    [Fact, Trait("Part", "voters")]
+    public void An_operator_who_follows_the_messages_restores_service()
+    {
+        var edits = 0;
+        Search.OfHosts(world => edits += world.Shrinker.FileEdits).Run("shrinking", usually: 10, inLongRuns: 300);
+        Demand(edits > 0, $"the cluster file was edited {edits} times");
+    }
+
     /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
     [Theory, Trait("Part", "voters")]
     [InlineData("changes", 16), InlineData("new-keys-changes", 2)]

@@ -20,7 +20,7 @@ internal static class ReplicationMutants
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
         .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All, .. UpgradeMutants.All,
         .. TransactionMutants.ByScenarios, .. DiskMutants.ByScenarios,
-        .. VoterChangeMutants.All,
+        .. VoterChangeMutants.All, .. RecoveryMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
         .. StrandedMutants.All,

@@ -119,6 +119,15 @@ internal sealed record ShellPlan(int Seed)
     public int Changes { get; init; }
     public int Spares { get; init; }
 
+    /// <summary>Whether a <see cref="ShrinkingOperator"/> changes the voters, instead of the careless one.</summary>
+    public bool Shrinks { get; init; }
+
+    /// <summary>Whether folders are copied for a test cluster, and later rejoin this one.</summary>
+    public bool CopiesFolders { get; init; }
+
+    /// <summary>Whether clients also use the old disks that come back, and these have clears of their own.</summary>
+    public bool UsesOldDisks { get; init; }
+
     /// <summary>Replicas are compared all the time, and once an entry is altered on one disk.</summary>
     public bool Verifies { get; init; }
 

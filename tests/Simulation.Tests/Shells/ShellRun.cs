@@ -47,6 +47,7 @@ internal sealed class ShellRun : ISimulation
         try
         {
             Trouble();
+            _world.Copier.End();
             EndChanges();
             if (_world.Plan.TransactionClients > 0) return JudgeTransactions();
             // A later write of a key hides what was not delivered, so sometimes there is none.
@@ -88,6 +89,8 @@ internal sealed class ShellRun : ISimulation
         _world.Transactions.Start();
         new ShellNemesis(_world).Start();
         _world.Changer.Start();
+        _world.Shrinker.Start();
+        _world.Copier.Start();
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
@@ -124,7 +127,12 @@ internal sealed class ShellRun : ISimulation
             throw new Violation(null, "a change of the voters does not end");
     }
 
-    private bool IsIdle => _world.Plan.Changes > 0 ? _world.Changer.IsIdle : _world.Operator.IsIdle;
+    private bool IsIdle => _world.Plan switch
+    {
+        { Shrinks: true } => _world.Shrinker.IsDone,
+        { Changes: > 0 } => _world.Changer.IsIdle,
+        _ => _world.Operator.IsIdle,
+    };
 
     /// <summary>Keeps the nodes running, including one that was about to end when the trouble did.</summary>
     private void KeepUp()

@@ -26,6 +26,9 @@ internal static class ShellThemes
             ["floors"] = Floored,
             ["backward"] = Backward,
             ["replaced"] = Replaced,
+            ["old-disks"] = OldDisks,
+            ["copied-folders"] = plan => OldDisks(plan) with { Replacements = 0, CopiesFolders = true },
+            ["shrinking"] = plan => Changes(plan) with { Shrinks = true, Voters = 3 + (plan.Seed % 3), Spares = 1 },
             ["clocks"] = Clocks,
             ["stranded"] = Stranded,
             ["stranded-clears"] = plan => Stranded(plan) with { StrandsClears = true, Strandings = 1 },
@@ -288,6 +291,10 @@ internal static class ShellThemes
         OperationsPerClient = 30,
         Timing = plan.Timing with { CatchUp = 30 },
     };
+
+    /// <summary>Replaced disks come back with a stranded clear, and clients use them. No client clears.</summary>
+    private static ShellPlan OldDisks(ShellPlan plan) =>
+        Replaced(plan) with { UsesOldDisks = true, Clear = 0, ThinkTime = 150, Late = plan.Late / 4, Loss = 0 };
 
     /// <summary>Voters that are added, removed and exchanged while there is trouble.</summary>
     internal static ShellPlan Changes(ShellPlan plan) => Changing(plan) with

@@ -26,6 +26,8 @@ internal sealed class ShellWorld : SimulatedWorld
         Transactions = new(this);
         Backups = new(this);
         Changer = new(this);
+        Shrinker = new(this);
+        Copier = new(this);
         Stranding = new(this);
         _nodes.AddRange(NodeSet.First(plan.Voters).ToArray().Select(id => new ShellNode(this, id)));
     }
@@ -42,6 +44,8 @@ internal sealed class ShellWorld : SimulatedWorld
     public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
     public ShellVoterChanger Changer { get; }
+    public ShrinkingOperator Shrinker { get; }
+    public DivergedCopies Copier { get; }
     public Stranded.StrandingLoad Stranding { get; }
     public IReadOnlyList<ShellNode> Nodes => _nodes;
     public override int NodeCount => _nodes.Count;

@@ -46,7 +46,10 @@ internal sealed class ShellOperator(ShellWorld world)
         _node = null;
         Replaced++;
         // A disk that was lost before it got its vote may still be added, so it is not an old disk.
-        if (HadVote(node.Id, node.Disk.Former!) && world.Dice.Chance(0.5)) world.StartCopy(node, node.Disk.Former!);
+        var old = node.Disk.Former!;
+        if (!HadVote(node.Id, old) || !(world.Plan.UsesOldDisks || world.Dice.Chance(0.5))) return;
+        if (world.Plan.UsesOldDisks) DivergedCopies.ClearAlone(old);
+        world.StartCopy(node, old);
     }
 
     private static bool HadVote(NodeId node, MemoryStore disk) =>

@@ -30,7 +30,7 @@ internal sealed class ShellVoterChanger(ShellWorld world)
 
     public void Start()
     {
-        if (world.Plan.Changes == 0 || world.IsCalm) return;
+        if (world.Plan.Changes == 0 || world.Plan.Shrinks || world.IsCalm) return;
         // Until the cluster is formed, a node with another list of nodes is an error of the operator.
         if (world.Nodes.Any(node => node.Disk.Content.Configuration is null))
         {

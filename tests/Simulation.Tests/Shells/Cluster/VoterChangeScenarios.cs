@@ -47,6 +47,25 @@ internal static class VoterChangeScenarios
             ["entered-alone"] = (3, UpgradeScenarios.EnteredAlone),
             ["upgrade-during-change"] = (1, UpgradeScenarios.DuringAChange),
             ["upgrade-one-of-two"] = (2, UpgradeScenarios.OneOfTwo),
+            ["cleared-copy"] = (3, RecoveryScenarios.ClientsOfClearedCopy),
+            ["cleared-copy-stops"] = (3, RecoveryScenarios.ClearedCopyStops),
+            ["copy-of-whole-cluster"] = (3, RecoveryScenarios.CopyOfWholeCluster),
+            ["copy-with-other-voters"] = (3, RecoveryScenarios.CopyWithOtherVoters),
+            ["copy-of-replaced-disk"] = (3, RecoveryScenarios.CopyOfReplacedDisk),
+            ["two-copies"] = (3, RecoveryScenarios.TwoCopiesBesideOneVoter),
+            ["disk-of-test-cluster"] = (5, RecoveryScenarios.DiskAddedInTestCluster),
+            ["stale-majority"] = (3, RecoveryScenarios.StaleMajority),
+            ["one-new-voter-left"] = (3, RecoveryScenarios.OneNewVoterIsLeft),
+            ["removed-nodes-return"] = (3, RecoveryScenarios.RemovedNodesReturn),
+            ["outdated-voter"] = (5, RecoveryScenarios.OldDiskMeetsOutdatedVoter),
+            ["old-disk-greets"] = (3, RecoveryScenarios.OldDiskGreetsAgain),
+            ["removed-nodes-object"] = (3, RecoveryScenarios.RemovedNodesObject),
+            ["dead-node-listed"] = (3, stage => RecoveryScenarios.DeadNodeStaysListed(stage, false)),
+            ["dead-node-listed-restart"] = (3, stage => RecoveryScenarios.DeadNodeStaysListed(stage, true)),
+            ["new-voter-dies"] = (3, stage => RecoveryScenarios.NewVoterDies(stage, false)),
+            ["new-voter-dies-restart"] = (3, stage => RecoveryScenarios.NewVoterDies(stage, true)),
+            ["old-copy-beside-empty-disk"] = (3, RecoveryScenarios.OldCopyBesideEmptyDisk),
+            ["last-voter-dies"] = (3, RecoveryScenarios.LastVoterDiesAtTheEnd),
         };
 
     private enum Rivalry
@@ -82,7 +101,7 @@ internal static class VoterChangeScenarios
         }
         finally
         {
-            foreach (var node in world.Nodes) node.Process?.Kill();
+            foreach (var node in world.Nodes.Concat(world.Copies)) node.Process?.Kill();
         }
     }
 
@@ -384,7 +403,10 @@ internal static class VoterChangeScenarios
         stage.Until("A knows that it was removed", () => stage['A'].Host!.IsRemoved);
     }
 
-    /// <summary>A voter that is in touch with a majority does not believe a removed node that is not listed.</summary>
+    /// <summary>
+    /// A voter that is in touch with a majority does not believe a removed node that is not listed, even if that node
+    /// claims to have become the only voter.
+    /// </summary>
     private static void Unlisted(Stage stage)
     {
         stage.ChangeTo('A', "AB");
@@ -394,9 +416,13 @@ internal static class VoterChangeScenarios
         stage.Pass(2000);
         var (hello, known) = (stage['C'].Host!.Local.Hello, stage['A'].Host!.Local.Hello.Configuration!);
         var later = known with { ConfigurationEpoch = known.ConfigurationEpoch + 1, Voters = [known.Voters[1]] };
+        var added = new Voter(hello.Node, stage.World.NewGuid()) { Joined = later.ConfigurationEpoch };
+        var claimed = later with { Voters = [added] };
+        var alone = hello with { DiskId = added.DiskId, IsLost = false, Configuration = claimed };
         var after = stage.Ask('A', async host =>
         {
             await host.Local.MeetAsync(hello with { Configuration = later }, isAnswer: false);
+            await host.Local.MeetAsync(alone, isAnswer: false);
             return host.Local.Hello.Configuration;
         });
         if (!known.Equals(after)) throw new Violation(stage.World.Keys[0], "A has taken its voters from C");

@@ -56,8 +56,12 @@ internal sealed class ShellNode
         Disk.Content.Configuration is { IsJoint: false } stored && stored.HasMember(Id, Disk.Id)
         && stored.Equals(_world.Witness.Cluster);
 
+    /// <summary>Whether the machine is switched off for good, so that nothing starts it again.</summary>
+    public bool IsGone { get; private set; }
+
     public void Start()
     {
+        if (IsGone) return;
         var process = new Process(_world.Loop);
         var machine = new SimulatedMachine(_world, this, process);
         var store = Disk.Open(() => machine.Writer!.Fiber, () => Process == process ? Host?.Seen : null);
@@ -90,6 +94,12 @@ internal sealed class ShellNode
         _world.Note(null, $"{Id} crashes");
         Disk.Crash();
         Stop();
+    }
+
+    public void StopForGood()
+    {
+        IsGone = true;
+        if (Process is not null) Crash();
     }
 
     public void LoseDisk()

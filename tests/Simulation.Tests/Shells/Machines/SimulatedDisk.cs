@@ -54,8 +54,18 @@ internal sealed class SimulatedDisk(ShellWorld world, NodeId node)
     public void Lose() =>
         (Former, Content, _unsynced) = (Content, New(world, node), null);
 
-    /// <summary>The disk that was lost last is found again.</summary>
-    public void PutBack() => (Content, Former, _unsynced) = (Former!, null, null);
+    /// <summary>The disk that was lost or set aside last is found again.</summary>
+    public void PutBack() => (Content, Former, _unsynced, WentBackward) = (Former!, null, null, false);
+
+    /// <summary>A disk that must not vote takes its place, until <see cref="PutBack"/>.</summary>
+    public void SetAsideFor(MemoryStore other)
+    {
+        Former = Content;
+        Restore(other);
+    }
+
+    /// <summary>An older version takes its place, where no node could notice that before it has voted.</summary>
+    public void PutInPlace(MemoryStore version) => Content = version.Copy();
 
     /// <summary>An older version of a disk takes its place.</summary>
     public void Restore(MemoryStore version) =>

@@ -87,10 +87,13 @@ internal sealed class ShellClient(ShellWorld world, int number)
         return change with { Value = value, Fingerprint = (uint)_value, Condition = Condition.Always };
     }
 
-    /// <summary>Mostly a voter: the others refuse everything.</summary>
-    private ShellNode Anyone() => world.Plan.Changes > 0 && world.Dice.Chance(0.8)
-        ? world.Node(world.Dice.Pick(world.Voters.ToArray()))
-        : world.Dice.Pick([.. world.Nodes]);
+    /// <summary>Mostly a voter: nodes outside the cluster refuse everything.</summary>
+    private ShellNode Anyone()
+    {
+        if (world.Plan.Changes > 0 && world.Dice.Chance(0.8))
+            return world.Node(world.Dice.Pick(world.Voters.ToArray()));
+        return world.Dice.Pick([.. world.Nodes, .. world.Plan.UsesOldDisks ? world.Copies : []]);
+    }
 
     private long NewFloor() => world.Plan.Floors ? world.Dice.Between(1, 5000) : 0;
 
