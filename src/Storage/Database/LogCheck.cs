@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
+using Microsoft.Win32.SafeHandles;
 
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Checks write-ahead logs and manifests, which share a format, for one kind of damage that makes RocksDB hang: a
-/// record in a plain log whose corrupted type byte says that the log is recycled. RocksDB reports all other damage
-/// itself.
+/// Checks write-ahead logs and manifests, which share a format, for damage that RocksDB does not report in time. While
+/// it runs, it never reads them. When it starts, it hangs at a record in a plain log whose corrupted type byte says
+/// that the log is recycled.
 /// </summary>
 /// <remarks>
 /// A log has blocks of records, each with checksum, length and type. A recycled log is written over an older one, so
@@ -80,6 +81,67 @@ internal static class LogCheck
 
     public static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
 
+    /// <summary>Computes the offset at which a plain log ends after a record of this size is appended.</summary>
+    public static long EndAfter(long end, long recordBytes)
+    {
+        while (recordBytes > 0)
+        {
+            // A record is split at the ends of blocks. The rest of a block that is too short for a header is padding.
+            var room = Block - (end % Block);
+            var fragment = Math.Clamp(room - Header, 0, recordBytes);
+            end += Math.Min(room, Header + fragment);
+            recordBytes -= fragment;
+        }
+        return end;
+    }
+
+    /// <returns>The offset at which a short first record ends; 0 if it is missing or damaged.</returns>
+    public static long EndOfFirstRecord(SafeFileHandle file)
+    {
+        Span<byte> start = stackalloc byte[256];
+        return LengthOfRecord(start[..RandomAccess.Read(file, start, 0)]);
+    }
+
+    /// <summary>
+    /// Verifies the records of a plain log between two offsets, and at least the last record before them. A log that
+    /// no longer exists passes, because RocksDB deletes obsolete ones at any time.
+    /// </summary>
+    /// <param name="to">The end of a record that has been written completely.</param>
+    public static bool IsIntact(string path, long from, long to)
+    {
+        try
+        {
+            using var file = new FileStream(
+                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            var buffer = new byte[Block];
+            file.Position = Math.Max(0, from - 1) / Block * Block; // every block begins with a record
+            while (file.Position < to)
+            {
+                var block = buffer.AsSpan(0, (int)Math.Min(Block, to - file.Position));
+                if (file.ReadAtLeast(block, block.Length, throwOnEndOfStream: false) < block.Length) return false;
+                while (block.Length >= Header)
+                {
+                    var length = LengthOfRecord(block);
+                    if (length == 0) return false;
+                    block = block[length..];
+                }
+            }
+            return true;
+        }
+        catch (FileNotFoundException)
+        {
+            return true;
+        }
+    }
+
+    /// <returns>The length of the first record, with its header; 0 if it is incomplete or damaged.</returns>
+    private static int LengthOfRecord(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < Header) return 0;
+        var length = Header + BinaryPrimitives.ReadUInt16LittleEndian(bytes[LengthAt..]);
+        return length <= bytes.Length && HasItsChecksum(bytes[..length]) ? length : 0;
+    }
+
     /// <summary>
     /// Finds the offsets of the records at which RocksDB would hang, assuming that the earlier ones are repaired.
     /// </summary>
@@ -113,8 +175,8 @@ internal static class LogCheck
                 stalls.Add(start + at);
                 record[TypeAt] = Whole;
             }
-            var end = Header + BinaryPrimitives.ReadUInt16LittleEndian(record[LengthAt..]);
-            if (end > record.Length || !HasItsChecksum(record[..end])) return;
+            var end = LengthOfRecord(record);
+            if (end == 0) return;
             if (record[TypeAt] is Whole or Last) isRecycled = false;
             at += end;
         }

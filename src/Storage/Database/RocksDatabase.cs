@@ -17,13 +17,15 @@ internal sealed class RocksDatabase : IDisposable
     private const byte ForceOptimized = 3;
     private const int ForceGarbageCollection = 0;
     private const int BlockCacheTier = 1;
+    private const string VersionProperty = "rocksdb.current-super-version-number";
 
-    // Native write and read options, which all databases share and which are never freed.
+    // Native options of calls, which all databases share and which are never freed.
     private static readonly nint Synced;
     private static readonly nint Unlogged;
     private static readonly nint WithValues;
     private static readonly nint Once;
     private static readonly nint FromMemory;
+    private static readonly nint WithoutFlush;
 
     private readonly string _folder;
     private readonly string _path;
@@ -31,6 +33,7 @@ internal sealed class RocksDatabase : IDisposable
     private readonly nint[] _families = new nint[FamilyNames.Length];
     private readonly CompactionLimit _limit;
     private readonly long _longestCompaction;
+    private readonly long _manifestBytes;
     private readonly bool _isOpen;
     private volatile bool _isStopped;
     private volatile bool _isClosed;
@@ -49,6 +52,8 @@ internal sealed class RocksDatabase : IDisposable
         rocksdb_readoptions_set_fill_cache(Once, 0);
         FromMemory = rocksdb_readoptions_create();
         rocksdb_readoptions_set_read_tier(FromMemory, BlockCacheTier);
+        WithoutFlush = rocksdb_livefiles_storage_info_options_create();
+        rocksdb_livefiles_storage_info_options_set_wal_size_for_flush(WithoutFlush, ulong.MaxValue);
     }
 
     /// <param name="folder">The data folder, for messages.</param>
@@ -60,6 +65,7 @@ internal sealed class RocksDatabase : IDisposable
         LogCheck.Run(folder, path, options.IsSalvage);
         _limit = new(kept: options.MemtableBytes);
         _longestCompaction = options.LevelBytes;
+        _manifestBytes = RocksOptions.BookkeepingBytes(options);
         _limit.Adjust(DiskSpace.Of(folder).FreeBytes);
         using var all = new RocksOptions(options, _limit);
         var logs = options.IsSalvage ? LogCheck.CopyReadable(path) : null;
@@ -282,6 +288,58 @@ internal sealed class RocksDatabase : IDisposable
         Flush();
     }
 
+    /// <summary>A number that grows with every flush and compaction, after its record in the manifest.</summary>
+    public long Version => Number(VersionProperty) + Number(VersionProperty, Changes) + Number(VersionProperty, Meta);
+
+    /// <summary>Finds the current manifest, and how many bytes RocksDB has written to it.</summary>
+    /// <returns>Null if the folder cannot be listed.</returns>
+    public (string Path, long Bytes)? FindManifest()
+    {
+        using var use = Use();
+        nint error = 0;
+        var files = rocksdb_get_livefiles_storage_info(_database, WithoutFlush, ref error);
+        if (error != 0)
+        {
+            rocksdb_free(error);
+            return null;
+        }
+        try
+        {
+            for (var i = rocksdb_livefiles_storage_info_count(files); i-- > 0;)
+            {
+                var name = Marshal.PtrToStringUTF8(rocksdb_livefiles_storage_info_relative_filename(files, i))!;
+                if (name.StartsWith("MANIFEST-", StringComparison.Ordinal))
+                    return (Path.Combine(_path, name), (long)rocksdb_livefiles_storage_info_size(files, i));
+            }
+            return null;
+        }
+        finally
+        {
+            rocksdb_livefiles_storage_info_destroy(files);
+        }
+    }
+
+    /// <summary>
+    /// Writes a new manifest from memory. RocksDB has no call for that, but does it when a flush finds the manifest
+    /// above its size limit.
+    /// </summary>
+    /// <param name="flush">Flushes at least one row, and waits for that.</param>
+    public void RewriteManifest(Action flush)
+    {
+        using var use = Use();
+        LimitManifest(bytes: 1, growthPercent: 0);
+        flush();
+        LimitManifest(_manifestBytes, RocksOptions.ManifestGrowthPercent);
+
+        void LimitManifest(long bytes, int growthPercent)
+        {
+            nint error = 0;
+            string[] names = ["max_manifest_file_size", "max_manifest_space_amp_pct"];
+            rocksdb_set_db_options(_database, names.Length, names, [$"{bytes}", $"{growthPercent}"], ref error);
+            ThrowIf(error);
+        }
+    }
+
     /// <summary>Flushes as <see cref="Flush"/> does, but waits only for a limited time.</summary>
     public void FlushWithin(TimeSpan limit)
     {
@@ -461,6 +519,16 @@ internal sealed class RocksBatch : SafeHandle
     public RocksBatch() : base(0, ownsHandle: true) => SetHandle(rocksdb_writebatch_create());
 
     public override bool IsInvalid => handle == 0;
+
+    /// <summary>The size of the batch, which is also that of its record in the write-ahead log.</summary>
+    public long Bytes
+    {
+        get
+        {
+            _ = rocksdb_writebatch_data(this, out var bytes);
+            return (long)bytes;
+        }
+    }
 
     public void Clear() => rocksdb_writebatch_clear(this);
 

@@ -87,6 +87,28 @@ internal static partial class RocksNative
     public static partial void rocksdb_livefiles_destroy(nint files);
 
     [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_storage_info_options_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_livefiles_storage_info_options_set_wal_size_for_flush(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_get_livefiles_storage_info(nint database, nint options, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial nuint rocksdb_livefiles_storage_info_count(nint files);
+
+    /// <returns>A C string that the file list owns; do not free it.</returns>
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_livefiles_storage_info_relative_filename(nint files, nuint index);
+
+    [LibraryImport(Library)]
+    public static partial ulong rocksdb_livefiles_storage_info_size(nint files, nuint index);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_livefiles_storage_info_destroy(nint files);
+
+    [LibraryImport(Library)]
     public static partial nint rocksdb_checkpoint_object_create(nint database, ref nint error);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
@@ -193,6 +215,9 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_destroy(nint batch);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_writebatch_data(RocksBatch batch, out nuint bytes);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_clear(RocksBatch batch);
@@ -357,6 +382,16 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_max_manifest_file_size(nint options, nuint value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_max_manifest_space_amp_pct(nint options, int value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_verify_manifest_content_on_close(nint options, byte value);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_set_db_options(
+        nint database, int count, string[] names, string[] values, ref nint error);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_sst_file_manager(nint options, nint manager);

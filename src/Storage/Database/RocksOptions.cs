@@ -8,6 +8,9 @@ namespace OrleansKv.Storage;
 /// </summary>
 internal sealed class RocksOptions : IDisposable
 {
+    /// <summary>By how much the manifest may outgrow its initial size, if that is above its usual limit.</summary>
+    public const int ManifestGrowthPercent = 500;
+
     private const int PointInTime = 2; // the log ends at the first damaged record
     private const int SkipDamaged = 3;
     private const int Warnings = 2;
@@ -31,6 +34,9 @@ internal sealed class RocksOptions : IDisposable
 
     /// <summary>The options of the column families of the registers, the changes and the meta rows.</summary>
     public ReadOnlySpan<nint> Families => _families;
+
+    /// <summary>The size limit of the manifest, and of RocksDB's own message log.</summary>
+    public static long BookkeepingBytes(StoreOptions options) => options.WithinQuota(MiB, parts: 128);
 
     public void Dispose()
     {
@@ -73,11 +79,14 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_stats_persist_period_sec(handle, 0);
         rocksdb_options_set_info_log_level(handle, Warnings);
         rocksdb_options_set_keep_log_file_num(handle, 2);
-        var bookkeepingBytes = (nuint)options.WithinQuota(MiB, parts: 128);
+        var bookkeepingBytes = (nuint)BookkeepingBytes(options);
         rocksdb_options_set_max_log_file_size(handle, bookkeepingBytes);
         // Every flush and compaction appends to the manifest, which by default is rewritten only at 1 GiB. For a store
         // of many files, RocksDB raises this limit to six times the size of a new manifest.
         rocksdb_options_set_max_manifest_file_size(handle, bookkeepingBytes);
+        rocksdb_options_set_max_manifest_space_amp_pct(handle, ManifestGrowthPercent);
+        // Closing rewrites a manifest that was damaged after the store's last check.
+        rocksdb_options_set_verify_manifest_content_on_close(handle, 1);
         return handle;
     }
 

@@ -51,7 +51,8 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     }
 
     /// <summary>Writes the commit as one atomic batch, and returns when it is synced.</summary>
-    public void Write(PreparedCommit commit)
+    /// <param name="log">Checks that the commit is in an intact log; null to skip that.</param>
+    public void Write(PreparedCommit commit, LogGuard? log = null)
     {
         _write.Clear();
         if (commit.Survivors is { } survivors)
@@ -69,6 +70,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         Add(commit.Batch);
         AddLast(commit.State);
         database.Write(_write);
+        log?.AfterCommit(_write.Bytes);
         if ((_rows += commit.After.Count) < SmallStoreRows) return;
         _rows = 0;
         using var use = database.Use();

@@ -17,13 +17,10 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
 
     private readonly string _anchorPath = PathOf(folder, "IDENTITY");
 
-    /// <summary>The log at the last check, and the number of commits that had begun by then.</summary>
-    private (string? Path, long Bytes, long BegunCommits) _log;
-
     /// <summary>The name of the manifest at the last check.</summary>
     private string _manifest = "";
 
-    /// <summary>Checks that the database is still at its path. Cheap enough for each commit, on any thread.</summary>
+    /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
     {
         if (FileIdentity.HasLeft(_anchor, _anchorPath)) throw StoreErrors.Moved(folder.Path);
@@ -36,25 +33,6 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
         if (!AtAnyLook(HasManifest)) throw StoreErrors.FilesMissing(folder.Path, "store/CURRENT or store/MANIFEST-*");
         if (!AtAnyLook(HasData)) throw StoreErrors.FilesMissing(folder.Path, "A file store/*.sst or store/*.blob");
     }
-
-    /// <summary>Whether the write-ahead log was deleted, emptied or replaced, as by a rotation of log files.</summary>
-    /// <param name="endedCommits">The number of commits that were synced before this call.</param>
-    /// <param name="begunCommits">Reads the number of commits that have begun to write.</param>
-    public bool HasLostLog(long endedCommits, Func<long> begunCommits) => !AtAnyLook(() =>
-    {
-        if (database.FindCurrentLog() is not { } path) return false;
-        using var file = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
-        var bytes = RandomAccess.GetLength(file);
-
-        // A log grows with each commit. Otherwise the commits go to another file.
-        if (path == _log.Path && bytes < _log.Bytes + (endedCommits > _log.BegunCommits ? 1 : 0)) return false;
-
-        // Every log begins with a record. One that was emptied has none, or a hole if it was written again.
-        Span<byte> start = stackalloc byte[8];
-        if (!start[..RandomAccess.Read(file, start, 0)].ContainsAnyExcept((byte)0)) return false;
-        _log = (path, bytes, begunCommits());
-        return true;
-    });
 
     public void Dispose() => _anchor.Dispose();
 
@@ -85,7 +63,9 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
         // The numbers only grow. A lower one means that an older copy of the folder was written over this one.
         if (name.Length < _manifest.Length || (name.Length == _manifest.Length && IsBefore(name))) return false;
         _manifest = name;
-        return new FileInfo(PathOf(folder, name)).Length > 0;
+
+        // File.Exists would report an outage of the disk as a missing file.
+        return !File.GetAttributes(PathOf(folder, name)).HasFlag(FileAttributes.Directory);
 
         bool IsBefore(string other) => string.CompareOrdinal(other, _manifest) < 0;
     }

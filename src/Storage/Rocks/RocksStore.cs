@@ -29,6 +29,10 @@ public sealed class RocksStore : IAcceptorStore
     private readonly DamageRecord _damage;
     private readonly RowWalks _walks;
     private readonly FileCheck _files;
+    private readonly ManifestCheck _manifest;
+
+    /// <summary>Null if the store had lost commits before it was opened, or if a test recycles its logs.</summary>
+    private readonly LogGuard? _log;
 
     /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
     /// <remarks>For the thread that commits, as are the next two fields.</remarks>
@@ -45,9 +49,6 @@ public sealed class RocksStore : IAcceptorStore
     private volatile bool _isDisposed;
     private long _leftAtScrub;
 
-    /// <summary>The number of commits since the store was created, including the one in progress.</summary>
-    private long _begunCommits;
-
     /// <summary>
     /// The highest change number of an erased tombstone (<see cref="ErasedUpTo"/>), including the commit in progress.
     /// </summary>
@@ -60,8 +61,9 @@ public sealed class RocksStore : IAcceptorStore
         _database = open.Database;
         _mark = open.Mark;
         _committed = open.State;
-        _begunCommits = open.State.Commits;
         _files = new(folder, _database);
+        _manifest = new(_database);
+        if (open.State.Loss is null && !options.HasSpareLog) _log = new(folder.Path, _database, _files.ThrowIfMoved);
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
@@ -211,7 +213,8 @@ public sealed class RocksStore : IAcceptorStore
         try
         {
             // RocksDB creates files by their paths, so it would put the next log into a folder that replaced its own.
-            _files.ThrowIfMoved();
+            if (_log is null) _files.ThrowIfMoved();
+            else _log.BeforeCommit();
             var census = Census.Complete(_committed.Census ?? default, _committed.State.Epoch);
             var prepared = _writer.Prepare(_committed, batch, RowForWriter, census);
             _standIns.Clear();
@@ -223,8 +226,7 @@ public sealed class RocksStore : IAcceptorStore
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
-            Volatile.Write(ref _begunCommits, prepared.State.Commits);
-            _writer.Write(prepared);
+            _writer.Write(prepared, _log);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
             // Only after the sync: a mark that is ahead of the database would look like data loss after a crash.
             _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
@@ -359,20 +361,20 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// Checks that the store's files are still in its folder, and replaces a lost write-ahead log, whose commits are
-    /// all in memory. For one thread at a time, beside the commits.
+    /// Checks that the store's files are still in its folder. Replaces a lost or truncated write-ahead log, and a
+    /// truncated manifest, whose contents are all in memory. For one thread at a time, beside the commits.
     /// </summary>
-    /// <returns>Whether the log had to be replaced.</returns>
+    /// <returns>Whether one of those was replaced since the previous call.</returns>
     /// <exception cref="StoreException">Other files are gone, and the store accepts no more commits.</exception>
     public bool CheckFiles()
     {
-        if (_isBroken || Loss is not null) return false;
+        if (_isBroken || Loss is not null || _log is null) return false;
         try
         {
             _files.ThrowIfIncomplete();
-            var hasLostLog = _files.HasLostLog(_committed.Commits, () => Volatile.Read(ref _begunCommits));
-            if (hasLostLog) _database.ReplaceLog();
-            if (_mark.IsIn(_folder.Path)) return hasLostLog;
+            if (!_manifest.IsIntact()) _database.RewriteManifest(flush: _log.Replace);
+            var hasReplaced = _log.Check();
+            if (_mark.IsIn(_folder.Path)) return hasReplaced;
 
             // Without a mark, the next start would take the vote from a disk that has lost nothing.
             var last = _committed;
@@ -443,6 +445,7 @@ public sealed class RocksStore : IAcceptorStore
         _writer.Dispose();
         _database.Dispose();
         _mark.Dispose();
+        _log?.Dispose();
         _files.Dispose();
         _folder.Dispose();
     }

@@ -1,0 +1,32 @@
+namespace OrleansKv.Storage;
+
+/// <summary>
+/// Notices that the manifest of a running database was truncated. RocksDB would keep appending to it, and the next
+/// start could not open the database. For one thread at a time.
+/// </summary>
+internal sealed class ManifestCheck(RocksDatabase database)
+{
+    /// <summary>The manifest, and the size that it should have.</summary>
+    private (string? Path, long Bytes) _manifest;
+
+    /// <summary>The <see cref="RocksDatabase.Version"/> at which <see cref="_manifest"/> was looked up.</summary>
+    private long _version = -1;
+    private long _verifiedBytes;
+
+    /// <summary>Verifies the last records of the previous call, and all since.</summary>
+    public bool IsIntact()
+    {
+        // The lookup lists all files, so it is repeated only after a flush or compaction.
+        var version = database.Version;
+        if (version != _version && database.FindManifest() is { } current)
+        {
+            if (current.Path != _manifest.Path) _verifiedBytes = 0;
+            _manifest = current;
+            _version = version;
+        }
+        if (_manifest.Path is null) return true;
+        if (!LogCheck.IsIntact(_manifest.Path, _verifiedBytes, _manifest.Bytes)) return false;
+        _verifiedBytes = _manifest.Bytes;
+        return true;
+    }
+}
