@@ -123,9 +123,10 @@ internal static class StoreErrors
     /// </remarks>
     public static StoreException Rocks(string folder, Exception e, bool isOpen = false) => e.Message switch
     {
-        var text when Has(text, "No space left") || Has(text, "quota exceeded") => new(
+        // RocksDB passes on the C library's text. Where musl's differs from glibc's, it is the last one listed.
+        var text when Has(text, "No space left") || Has(text, "quota exceeded") || Has(text, "Quota exceeded") => new(
             $"disk full: free space in {folder} and start the node again", e),
-        var text when Has(text, "Too many open files") => new(
+        var text when Has(text, "Too many open files") || Has(text, "No file descriptors available") => new(
             $"The node may not open more files in {folder}: raise its limit (ulimit -n, or LimitNOFILE of systemd) and"
             + " start it again.",
             e),

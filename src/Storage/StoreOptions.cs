@@ -136,8 +136,14 @@ public sealed record StoreOptions
     /// <summary>Whether damaged files and records are passed over, so that the rest can be read.</summary>
     internal bool IsSalvage { get; init; }
 
-    /// <summary>Whether opening reads and verifies all indexes and filters, and keeps them outside the cache.</summary>
+    /// <summary>
+    /// Whether opening a table reads and verifies its index and filter, and keeps them outside the cache. Also turns on
+    /// the statistics that <see cref="RocksDatabase.HasMetDamagedBlock"/> needs.
+    /// </summary>
     internal bool LoadsIndexes { get; init; }
+
+    /// <summary>The process's budget of file descriptors. Tests choose a smaller one.</summary>
+    internal OpenFiles OpenFiles { get; init; } = OpenFiles.Current;
 
     /// <summary>Whether files are compressed. Tests turn it off to write files as releases up to 0.4 did.</summary>
     internal bool IsCompressed { get; init; } = true;

@@ -35,10 +35,12 @@ internal sealed class RocksDatabase : IDisposable
     private readonly long _longestCompaction;
     private readonly long _manifestBytes;
     private readonly bool _isOpen;
+
+    /// <summary>The handles of the open snapshots. Also the lock for releasing one.</summary>
+    private readonly HashSet<nint> _snapshots = [];
     private volatile bool _isStopped;
     private volatile bool _isClosed;
     private int _uses;
-    private int _snapshots;
 
     static RocksDatabase()
     {
@@ -108,23 +110,44 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Whether any snapshot is open. Compaction cannot free the records that a snapshot still sees.</summary>
-    public bool HasSnapshots => Volatile.Read(ref _snapshots) > 0;
+    public bool HasSnapshots
+    {
+        get
+        {
+            lock (_snapshots) return _snapshots.Count > 0;
+        }
+    }
 
     /// <summary>Takes a RocksDB snapshot, whose handle must be passed to <see cref="ReleaseSnapshot"/>.</summary>
     public nint TakeSnapshot()
     {
         using var use = Use();
-        Interlocked.Increment(ref _snapshots);
-        return rocksdb_create_snapshot(_database);
+        var snapshot = rocksdb_create_snapshot(_database);
+        lock (_snapshots) _snapshots.Add(snapshot);
+        return snapshot;
     }
 
-    /// <summary>Releases a snapshot. Safe after the database is closed, which has released all of them.</summary>
+    /// <summary>Releases a snapshot. Safe after <see cref="Dispose"/>, which has released all of them.</summary>
     public void ReleaseSnapshot(nint snapshot)
     {
-        Interlocked.Increment(ref _uses);
-        if (!_isClosed) rocksdb_release_snapshot(_database, snapshot);
-        Interlocked.Decrement(ref _snapshots);
-        Interlocked.Decrement(ref _uses);
+        lock (_snapshots)
+            if (_snapshots.Remove(snapshot))
+                rocksdb_release_snapshot(_database, snapshot);
+    }
+
+    /// <summary>
+    /// Whether any block has failed its checksum since the database was opened with
+    /// <see cref="StoreOptions.LoadsIndexes"/>. This is the only sign of a damaged filter, which RocksDB ignores.
+    /// </summary>
+    public bool HasMetDamagedBlock()
+    {
+        using var use = Use();
+        var text = rocksdb_property_value_cf(_database, Registers.Handle, "rocksdb.options-statistics");
+        var statistics = Marshal.PtrToStringUTF8(text) ?? "";
+        rocksdb_free(text);
+        return statistics.Split('\n').Any(line =>
+            line.StartsWith("rocksdb.block.checksum.mismatch.count ", StringComparison.Ordinal)
+            && !line.EndsWith(" 0", StringComparison.Ordinal));
     }
 
     /// <summary>Throws if the iterator ended because of an error.</summary>
@@ -372,7 +395,8 @@ internal sealed class RocksDatabase : IDisposable
             var key = rocksdb_livefiles_smallestkey(files, index, out var length);
             var firstKey = new byte[length];
             Marshal.Copy(key, firstKey, 0, firstKey.Length);
-            return new(name, firstKey, (long)rocksdb_livefiles_entries(files, index));
+            var rows = (long)rocksdb_livefiles_entries(files, index);
+            return new(name, firstKey, rows, (long)rocksdb_livefiles_size(files, index));
         }
     }
 
@@ -417,6 +441,12 @@ internal sealed class RocksDatabase : IDisposable
         if (_isClosed) return;
         _isClosed = true;
         SpinWait.SpinUntil(() => Volatile.Read(ref _uses) == 0);
+        lock (_snapshots)
+        {
+            // RocksDB would not free them.
+            foreach (var snapshot in _snapshots) rocksdb_release_snapshot(_database, snapshot);
+            _snapshots.Clear();
+        }
         foreach (var family in _families) rocksdb_column_family_handle_destroy(family);
         rocksdb_close(_database);
         _limit.Dispose();
@@ -427,8 +457,12 @@ internal sealed class RocksDatabase : IDisposable
         if (error != 0) throw StoreErrors.Rocks(_folder, RocksException.Take(error), _isOpen);
     }
 
-    /// <summary>One SST file of the database. Its row count includes superseded and erased rows.</summary>
-    internal sealed record Table(string Name, byte[] FirstKey, long Rows);
+    /// <summary>One SST file of the database.</summary>
+    /// <param name="Rows">
+    /// Includes superseded and erased rows. 0 if unknown: with a limit on open files, RocksDB reads the counts of only
+    /// 20 tables at a start, and of 20 more with each flush or compaction.
+    /// </param>
+    internal sealed record Table(string Name, byte[] FirstKey, long Rows, long Bytes);
 
     /// <summary>A guard that keeps the database open until the guard is disposed.</summary>
     internal readonly ref struct Usage(RocksDatabase database)

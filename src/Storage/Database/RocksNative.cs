@@ -81,6 +81,9 @@ internal static partial class RocksNative
     public static partial ulong rocksdb_livefiles_entries(nint files, int index);
 
     [LibraryImport(Library)]
+    public static partial nuint rocksdb_livefiles_size(nint files, int index);
+
+    [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_smallestkey(nint files, int index, out nuint length);
 
     [LibraryImport(Library)]
@@ -364,6 +367,12 @@ internal static partial class RocksNative
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_bytes_per_sync(nint options, ulong value);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_enable_statistics(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_options_set_statistics_level(nint options, int level);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_stats_dump_period_sec(nint options, uint value);

@@ -14,6 +14,7 @@ internal sealed class RocksOptions : IDisposable
     private const int PointInTime = 2; // the log ends at the first damaged record
     private const int SkipDamaged = 3;
     private const int Warnings = 2;
+    private const int CountersOnly = 1; // a level of statistics
     private const int BitsPerKey = 10; // of the bloom filters: 1% of false positives
     private const int FilesOfLevel = 8;
     private const int MiB = 1024 * 1024;
@@ -62,9 +63,14 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_db_write_buffer_size(handle, (nuint)options.MemtableBytes);
         rocksdb_options_set_max_total_wal_size(handle, (ulong)options.LogBytes);
         // Otherwise all files stay open, several thousand with a hundred gigabytes.
-        if (OpenFiles.Current is { Limit: < ManyFiles } files)
+        if (options.OpenFiles is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
         rocksdb_options_set_use_direct_reads(handle, (byte)(options.HasDirectReads ? 1 : 0));
+        if (options.LoadsIndexes)
+        {
+            rocksdb_options_enable_statistics(handle);
+            rocksdb_options_set_statistics_level(handle, CountersOnly);
+        }
         // Let the operating system read ahead. RocksDB's own read-ahead restarts with each page of a long scan, and
         // does not cover blob files.
         rocksdb_options_set_advise_random_on_open(handle, 0);

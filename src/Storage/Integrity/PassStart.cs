@@ -22,7 +22,7 @@ internal static class PassStart
     public static byte[] KeyFor(RocksDatabase database, long boot)
     {
         using var use = database.Use();
-        var tables = database.RegisterTables();
+        var tables = EstimateUnknownRows(database.RegisterTables());
         var skipped = (long)(boot * GoldenRatio % 1 * tables.Sum(table => table.Rows));
         foreach (var table in tables.OrderBy(table => Encoding.UTF8.GetString(table.FirstKey), KeyOrder.Instance))
         {
@@ -30,6 +30,15 @@ internal static class PassStart
             skipped -= table.Rows;
         }
         return [];
+    }
+
+    /// <summary>Assumes that the rows of tables without a count have the same average size as the others.</summary>
+    private static List<RocksDatabase.Table> EstimateUnknownRows(List<RocksDatabase.Table> tables)
+    {
+        var countedBytes = tables.Where(table => table.Rows > 0).Sum(table => table.Bytes);
+        var rowsPerByte = tables.Sum(table => table.Rows) / Math.Max(1.0, countedBytes);
+        return tables.ConvertAll(table =>
+            table.Rows > 0 ? table : table with { Rows = (long)Math.Ceiling(table.Bytes * rowsPerByte) });
     }
 
     private static byte[] KeyAfter(RocksDatabase database, byte[] first, long skipped)

@@ -53,6 +53,7 @@ public sealed class StoreScrub : IDisposable
         {
             database.Link(_path);
             _snapshot = Open();
+            ThrowIfFilterIsDamaged();
             _expected = MetaRow.Load(_snapshot).State.Count;
             var start = PassStart.KeyFor(_snapshot, boot);
             var startChange = _snapshot.Registers.Find(start)?.Change ?? 0;
@@ -92,6 +93,7 @@ public sealed class StoreScrub : IDisposable
                 if (read == before) break;
             }
             if (read > 0) return true;
+            ThrowIfFilterIsDamaged(); // with a limit on open files, most tables are opened only during the pass
             Compare();
             return false;
         }
@@ -156,6 +158,12 @@ public sealed class StoreScrub : IDisposable
         BitConverter.TryWriteBytes(hashes, Hash.Of(change));
         BitConverter.TryWriteBytes(hashes[sizeof(ulong)..], Hash.Of(row));
         tally = new(tally.Rows + 1, unchecked(tally.Sum + Hash.Of(hashes)));
+    }
+
+    /// <summary>Any other damaged block fails the read that meets it.</summary>
+    private void ThrowIfFilterIsDamaged()
+    {
+        if (_snapshot.HasMetDamagedBlock()) throw new CodecException("the filter of a table has a wrong checksum");
     }
 
     private void Compare()

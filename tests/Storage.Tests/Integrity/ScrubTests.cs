@@ -9,6 +9,8 @@ public sealed class ScrubTests : IDisposable
 {
     private const int Rows = 3000;
 
+    private static readonly StoreOptions FewOpenFiles = StoreOptions.Default with { OpenFiles = new(Limit: 512) };
+
     private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
@@ -129,6 +131,32 @@ public sealed class ScrubTests : IDisposable
         Assert.False(Directory.Exists(StoreFolder.ScrubIn(_folder.Path)));
     }
 
+    /// <summary>RocksDB ignores a damaged filter, and reads the table without it.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_flipped_bit_in_a_filter_is_found(bool hasFewOpenFiles)
+    {
+        using var store = FillTables(tables: 10, rows: 300, hasFewOpenFiles);
+        Scrub(store);
+        var table = store.Database.RegisterTables().OrderBy(table => table.Name, StringComparer.Ordinal).Last();
+        var path = _folder.Database + table.Name;
+        Damage.Flip(path, OffsetOfFilter(File.ReadAllBytes(path)), bit: 0);
+        Assert.NotNull(store.Read(Samples.Key(2999)));
+        var found = Assert.Throws<StoreException>(() => Scrub(store));
+        Assert.True(found.IsDamage);
+        Assert.Contains("filter", found.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>With a limit on open files, RocksDB reports the row counts of only 20 tables after a start.</summary>
+    [Fact]
+    public void Passes_begin_all_over_a_store_with_more_tables_than_open_files()
+    {
+        FillTables(tables: 50, rows: 20, hasFewOpenFiles: true).Dispose();
+        using var database = new RocksDatabase(_folder.Path, _folder.Database, FewOpenFiles, readOnly: true);
+        Assert.Contains(database.RegisterTables(), table => table.Rows == 0);
+        var starts = Enumerable.Range(1, 20).Select(boot => int.Parse(PassStart.KeyFor(database, boot).AsSpan(4)));
+        Assert.Equal(Enumerable.Range(0, 10), starts.Select(row => row / 100).Distinct().Order());
+    }
+
     [Theory]
     [InlineData("register", "keys, and should have")]
     [InlineData("change", "do not match")]
@@ -162,6 +190,28 @@ public sealed class ScrubTests : IDisposable
     {
         using var scrub = store.BeginScrub();
         while (scrub.Step(out _)) Assert.InRange(scrub.Progress, 0, 1);
+    }
+
+    /// <summary>Reads the filter's offset, a varint that follows its name in the table's meta index.</summary>
+    private static long OffsetOfFilter(byte[] table)
+    {
+        var name = "fullfilter.rocksdb.BuiltinBloomFilter"u8;
+        var at = table.AsSpan().LastIndexOf(name);
+        Assert.True(at > 0, "The table has no filter.");
+        using var reader = new BinaryReader(new MemoryStream(table[(at + name.Length)..]));
+        return reader.Read7BitEncodedInt64();
+    }
+
+    /// <summary>Writes tables with consecutive keys, which compaction only moves, and does not merge.</summary>
+    private RocksStore FillTables(int tables, int rows, bool hasFewOpenFiles)
+    {
+        var store = RocksStore.Open(_folder.Path, Samples.A, hasFewOpenFiles ? FewOpenFiles : null);
+        foreach (var keys in Samples.Keys(tables * rows).Chunk(rows))
+        {
+            store.PutAll(keys, 1, "value");
+            store.Flush();
+        }
+        return store;
     }
 
     private RocksStore Fill()

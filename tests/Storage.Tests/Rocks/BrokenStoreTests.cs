@@ -119,6 +119,9 @@ public sealed class BrokenStoreTests : IDisposable
 
     [Theory]
     [InlineData("IO error: Too many open files: While open a file for random read: x.sst", "raise its limit")]
+    [InlineData("IO error: While open a file for random read: x.sst: No file descriptors available", "raise its limit")]
+    [InlineData("IO error: While appending to file: x.log: Disk quota exceeded", "disk full")]
+    [InlineData("IO error: While appending to file: x.log: Quota exceeded", "disk full")]
     [InlineData("IO error: Stale file handle", "The disk under F failed")]
     [InlineData("IO error: No space left on device: While appending to x.log", "disk full: free space in F and start")]
     [InlineData("Corruption: block checksum mismatch in x.sst\noffset 7", "Treat this disk as lost")]

@@ -67,7 +67,9 @@ public sealed class SnapshotTests : IDisposable
             return true;
         });
         Assert.Empty(Rows(first, KeySpan.All));
+        Assert.True(store.Database.HasSnapshots);
         store.Dispose();
+        Assert.False(store.Database.HasSnapshots);
         second.Dispose();
         Assert.False(first.IsOpen || second.IsOpen);
     }
