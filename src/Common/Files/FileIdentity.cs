@@ -15,6 +15,8 @@ public static class FileIdentity
 
     private const int StatBytes = 512;
 
+    private static bool _hasExtendedStatus = OperatingSystem.IsLinux();
+
     /// <summary>
     /// Whether an open file's path now leads to no file or, except on Windows, to another one. A path that cannot be
     /// examined, as during an outage of a network disk, proves neither.
@@ -33,6 +35,30 @@ public static class FileIdentity
         }
 
         bool IsSame() => AreSame(path, (int)file.DangerousGetHandle());
+    }
+
+    /// <summary>
+    /// Reads the device and inode of a file on Linux, which no other file gets while this one is open. Unlike
+    /// <c>stat</c>, it does not ask for the timestamps: that would make the next write to the file update its inode.
+    /// </summary>
+    /// <param name="path">The path in UTF-8, followed by a zero byte.</param>
+    /// <returns>Null if the path cannot be examined, or the system has no <c>statx</c>.</returns>
+    public static (ulong Device, ulong Inode)? Of(byte[] path)
+    {
+        const int WorkingDirectory = -100, InodeMask = 0x100;
+        const int InodeAt = 4, DeviceAt = 17; // in struct statx, counted in 64-bit words
+        if (!_hasExtendedStatus) return null;
+        Span<ulong> status = stackalloc ulong[32];
+        try
+        {
+            if (ExtendedStatus(WorkingDirectory, path, flags: 0, InodeMask, ref status[0]) != 0) return null;
+            return (status[DeviceAt], status[InodeAt]);
+        }
+        catch (EntryPointNotFoundException)
+        {
+            _hasExtendedStatus = false; // musl before 1.2.5
+            return null;
+        }
     }
 
     /// <param name="path">The path to compare; null for standard output.</param>
@@ -54,6 +80,10 @@ public static class FileIdentity
 
         static string Linked(string name) => new FileInfo(name).LinkTarget ?? Path.GetFullPath(name);
     }
+
+    [DllImport("libc", EntryPoint = "statx")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int ExtendedStatus(int directory, byte[] path, int flags, int mask, ref ulong status);
 
     [DllImport("libc", EntryPoint = "fstat")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

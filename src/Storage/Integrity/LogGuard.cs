@@ -52,7 +52,7 @@ internal sealed class LogGuard : IDisposable
     }
 
     /// <summary>
-    /// Makes sure that a restart would replay the commit that was just synced. Usually this takes two small reads from
+    /// Makes sure that a restart would replay the commit that was just synced. Usually this takes one small read from
     /// the page cache.
     /// </summary>
     /// <param name="batchBytes">The size of the commit's write batch.</param>

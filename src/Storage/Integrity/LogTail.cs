@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace OrleansKv.Storage;
@@ -12,7 +13,15 @@ internal sealed class LogTail : IDisposable
     /// <summary>Enough to include the checksum with which every commit ends, and less than the first record.</summary>
     private const int TailBytes = 16;
 
+    /// <summary>Up to this size, one read of a whole record costs less than a second system call.</summary>
+    private const int SmallRecordBytes = 8192;
+
     private readonly SafeFileHandle _file;
+    private readonly byte[] _pathBytes;
+
+    /// <summary>The identity of the open file, so that a commit needs only one system call to compare it.</summary>
+    private readonly (ulong Device, ulong Inode)? _identity;
+    private readonly byte[] _buffer = new byte[TailBytes + SmallRecordBytes];
     private readonly long _start;
     private UInt128 _tail;
 
@@ -20,6 +29,9 @@ internal sealed class LogTail : IDisposable
     {
         Path = path;
         _file = file;
+        _pathBytes = Encoding.UTF8.GetBytes(path + '\0');
+        var identity = FileIdentity.Of(_pathBytes);
+        _identity = FileIdentity.HasLeft(file, path) ? null : identity;
         _start = End = end;
         _tail = tail;
     }
@@ -30,7 +42,8 @@ internal sealed class LogTail : IDisposable
     public long End { get; private set; }
 
     /// <summary>Whether the file was deleted, renamed or replaced.</summary>
-    public bool HasLeft => FileIdentity.HasLeft(_file, Path);
+    public bool HasLeft =>
+        (_identity is null || FileIdentity.Of(_pathBytes) != _identity) && FileIdentity.HasLeft(_file, Path);
 
     /// <summary>Whether the last known record still ends as it did.</summary>
     public bool IsIntact => ReadTail(_file, End) == _tail;
@@ -50,13 +63,22 @@ internal sealed class LogTail : IDisposable
     public bool TryAdvance(long batchBytes)
     {
         var end = LogCheck.EndAfter(End, batchBytes);
-        if (ReadTail(_file, end) is not { } tail || !IsIntact) return false;
+        if (ReadTailIfIntact(end) is not { } tail) return false;
         End = end;
         _tail = tail;
         return true;
     }
 
     public void Dispose() => _file.Dispose();
+
+    /// <returns>The bytes before a later offset; null if they are missing, or the known record is damaged.</returns>
+    private UInt128? ReadTailIfIntact(long end)
+    {
+        if (end - End > SmallRecordBytes) return IsIntact ? ReadTail(_file, end) : null;
+        var bytes = _buffer.AsSpan(0, TailBytes + (int)(end - End));
+        if (RandomAccess.Read(_file, bytes, End - TailBytes) < bytes.Length) return null;
+        return BitConverter.ToUInt128(bytes) == _tail ? BitConverter.ToUInt128(bytes[^TailBytes..]) : null;
+    }
 
     private static LogTail? Open(string path, Func<SafeFileHandle, long> findEnd)
     {

@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Real nodes whose files are deleted, as by "find -name '*.log' -delete".</summary>
+/// <summary>Real nodes whose files are deleted, as by "find -name '*.log' -delete", or truncated.</summary>
 [Tier(2)]
 public sealed class CleanupTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -39,5 +39,29 @@ public sealed class CleanupTests(ITestOutputHelper output) : ClusterTest(output)
 
         void DeleteLogs() =>
             Array.ForEach(Directory.GetFiles(cluster.Home, "*.log", SearchOption.AllDirectories), File.Delete);
+    }
+
+    [UnixFact]
+    public async Task A_single_node_that_is_killed_after_its_log_was_truncated_loses_no_write()
+    {
+        const int Keys = 60;
+        await using var cluster = new LocalCluster(timing: PatientCluster.Timing, hasSilos: false, names: "A");
+        var node = cluster.A;
+        await node.StartAndServeAsync();
+        for (var i = 0; i < Keys; i++)
+        {
+            if (i == Keys - 10)
+            {
+                var path = Directory.GetFiles(Path.Combine(node.Data, "store"), "*.log").Max()!;
+                await using var log = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+                Assert.True(log.Length > 4096);
+                log.SetLength(4096);
+            }
+            (await node.Client.PutAsync($"key-{i}", "1")).MustBe(201);
+        }
+        await node.KillAsync();
+
+        await node.StartAndServeAsync();
+        for (var i = 0; i < Keys; i++) (await node.Client.ReadAsync($"key-{i}")).MustBe(200);
     }
 }

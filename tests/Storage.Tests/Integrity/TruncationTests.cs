@@ -1,7 +1,7 @@
 namespace OrleansKv.Storage.Tests;
 
 /// <summary>The write-ahead log or the manifest of a running store is truncated, and the node then crashes.</summary>
-/// <remarks>docs/storage.md, Deleted and truncated files.</remarks>
+/// <remarks>docs/storage.md, Deleted files.</remarks>
 public sealed class TruncationTests : IDisposable
 {
     private const int Block = 32 * 1024;
@@ -29,12 +29,13 @@ public sealed class TruncationTests : IDisposable
 
     /// <param name="length">The new length; if negative, the number of bytes to remove.</param>
     [UnixTheory]
-    [InlineData(0), InlineData(31), InlineData(4096), InlineData(Block), InlineData(-4)]
-    public void No_commit_is_acknowledged_behind_a_hole_in_the_log(int length)
+    [InlineData(0, 10), InlineData(31, 10), InlineData(4096, 10), InlineData(Block, 10), InlineData(-4, 10)]
+    [InlineData(4096, 2 * Block), InlineData(-4, 2 * Block)]
+    public void No_commit_is_acknowledged_behind_a_hole_in_the_log(int length, int valueBytes)
     {
         Assert.False(_store.CheckFiles());
         Truncate(Log, length);
-        Commit();
+        Commit(valueBytes);
         AssertSurvivesCrash();
         AssertReportedOnce();
     }
