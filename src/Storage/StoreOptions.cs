@@ -142,8 +142,8 @@ public sealed record StoreOptions
     /// </summary>
     internal bool LoadsIndexes { get; init; }
 
-    /// <summary>The process's budget of file descriptors. Tests choose a smaller one.</summary>
-    internal OpenFiles OpenFiles { get; init; } = OpenFiles.Current;
+    /// <summary>For tests: a limit on open files to assume instead of the process's own.</summary>
+    internal int? OpenFileLimit { get; init; }
 
     /// <summary>Whether files are compressed. Tests turn it off to write files as releases up to 0.4 did.</summary>
     internal bool IsCompressed { get; init; } = true;

@@ -63,7 +63,7 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_db_write_buffer_size(handle, (nuint)options.MemtableBytes);
         rocksdb_options_set_max_total_wal_size(handle, (ulong)options.LogBytes);
         // Otherwise all files stay open, several thousand with a hundred gigabytes.
-        if (options.OpenFiles is { Limit: < ManyFiles } files)
+        if (new OpenFiles(options.OpenFileLimit ?? OpenFiles.Current.Limit) is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
         rocksdb_options_set_use_direct_reads(handle, (byte)(options.HasDirectReads ? 1 : 0));
         if (options.LoadsIndexes)

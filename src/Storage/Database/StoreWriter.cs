@@ -7,7 +7,8 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Storage;
 
 /// <summary>Turns a batch into one atomic, synced write of the database. For one thread at a time.</summary>
-internal sealed class StoreWriter(RocksDatabase database) : IDisposable
+/// <param name="logged">Called with the size of each commit's record in the write-ahead log, after its sync.</param>
+internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged = null) : IDisposable
 {
     /// <summary>
     /// The size in bytes below which a store flushes its memtables early. They then hold mostly superseded versions of
@@ -51,8 +52,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
     }
 
     /// <summary>Writes the commit as one atomic batch, and returns when it is synced.</summary>
-    /// <param name="log">Checks that the commit is in an intact log; null to skip that.</param>
-    public void Write(PreparedCommit commit, LogGuard? log = null)
+    public void Write(PreparedCommit commit)
     {
         _write.Clear();
         if (commit.Survivors is { } survivors)
@@ -70,7 +70,7 @@ internal sealed class StoreWriter(RocksDatabase database) : IDisposable
         Add(commit.Batch);
         AddLast(commit.State);
         database.Write(_write);
-        log?.AfterCommit(_write.Bytes);
+        logged?.Invoke(_write.Bytes);
         if ((_rows += commit.After.Count) < SmallStoreRows) return;
         _rows = 0;
         using var use = database.Use();

@@ -114,7 +114,7 @@ internal sealed class LogGuard : IDisposable
 
     public void Dispose() => _log.Dispose();
 
-    /// <summary>Whether the error says nothing about the log, as when the process has no file descriptor left.</summary>
+    /// <summary>Whether the error says nothing about the log, such as a lack of file descriptors.</summary>
     private static bool IsInconclusive(Exception e) =>
         e is (IOException and not StoreException) or UnauthorizedAccessException;
 

@@ -67,7 +67,7 @@ public sealed class RocksStore : IAcceptorStore
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
-        _writer = new(_database);
+        _writer = new(_database, _log is null ? null : _log.AfterCommit);
         _damage = new(folder.Path, _mark);
         _walks = new(folder.Path, _database, _damage, AwaitPublished);
         _summary = new(folder.Path, Identity.DiskId);
@@ -226,7 +226,7 @@ public sealed class RocksStore : IAcceptorStore
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
-            _writer.Write(prepared, _log);
+            _writer.Write(prepared);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
             // Only after the sync: a mark that is ahead of the database would look like data loss after a crash.
             _mark.Advance(prepared.State.Commits, prepared.State.LastChange);

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Faults.Coordination;
 
-/// <summary>Real nodes are killed, paused and cut off under locks and queues, whose histories are then judged.</summary>
+/// <summary>Judges the histories of locks and queues while real nodes are killed, paused and cut off.</summary>
 /// <remarks>docs/internals/testing.md, Locks and queues.</remarks>
 public sealed class LockAndQueueTests(ITestOutputHelper output)
 {

@@ -68,7 +68,7 @@ internal sealed class QueueLoad(string name)
         if (!answer.IsSurelyNotApplied) Record(sent, answer);
     }
 
-    /// <summary>Takes over HTTP with an idempotency key, and retries at the next node until it has an outcome.</summary>
+    /// <summary>Takes over HTTP with an idempotency key, and tries node after node until one answers.</summary>
     public async Task TakeWithRetriesAsync(IReadOnlyList<NodeClient> nodes, int first)
     {
         var sent = _clock.Stamp();

@@ -9,7 +9,7 @@ public sealed class ScrubTests : IDisposable
 {
     private const int Rows = 3000;
 
-    private static readonly StoreOptions FewOpenFiles = StoreOptions.Default with { OpenFiles = new(Limit: 512) };
+    private static readonly StoreOptions FewOpenFiles = StoreOptions.Default with { OpenFileLimit = 512 };
 
     private readonly TempFolder _folder = new();
 
