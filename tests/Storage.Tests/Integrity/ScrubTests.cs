@@ -192,7 +192,7 @@ public sealed class ScrubTests : IDisposable
         while (scrub.Step(out _)) Assert.InRange(scrub.Progress, 0, 1);
     }
 
-    /// <summary>Reads the filter's offset, a varint that follows its name in the table's meta index.</summary>
+    /// <summary>Reads the filter's offset, which follows its name in the table's meta index.</summary>
     private static long OffsetOfFilter(byte[] table)
     {
         var name = "fullfilter.rocksdb.BuiltinBloomFilter"u8;
