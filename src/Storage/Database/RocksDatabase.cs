@@ -270,7 +270,9 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Writes the rows that are only in the log and in memory to files.</summary>
-    /// <param name="waits">If false, the flush is only started, and is skipped if another one is in progress.</param>
+    /// <param name="waits">
+    /// If false, the flush is only started. It is skipped if another one is in progress, or during a write stall.
+    /// </param>
     public void Flush(bool waits = true)
     {
         if (!waits && Number("rocksdb.num-immutable-mem-table") > 0) return;
@@ -280,7 +282,10 @@ internal sealed class RocksDatabase : IDisposable
         rocksdb_flushoptions_set_allow_write_stall(options, 1); // otherwise it waits for compactions
         rocksdb_flush_cfs(_database, options, _families, _families.Length, ref error);
         rocksdb_flushoptions_destroy(options);
-        ThrowIf(error);
+        if (error == 0) return;
+        var failure = RocksException.Take(error);
+        if (!waits && failure.Message.Contains("Writes have been stopped", StringComparison.Ordinal)) return;
+        throw StoreErrors.Rocks(_folder, failure, _isOpen);
     }
 
     /// <summary>The path of the write-ahead log that is being written; null if there is no such file.</summary>
