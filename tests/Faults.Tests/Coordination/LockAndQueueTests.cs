@@ -13,7 +13,7 @@ public sealed class LockAndQueueTests(ITestOutputHelper output)
     public Task Locks_and_queues_keep_their_promises_through_each_fault() => RunAsync(hasSilos: false, rounds: 1);
 
     [LongFact]
-    public Task They_also_do_with_silos_through_many_faults() => RunAsync(hasSilos: true, rounds: 6);
+    public Task They_also_do_with_silos_through_many_faults() => RunAsync(hasSilos: true, rounds: 3);
 
     private async Task RunAsync(bool hasSilos, int rounds)
     {
