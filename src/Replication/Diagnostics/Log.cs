@@ -136,8 +136,8 @@ internal static partial class Log
     public static partial void AwaitsUpgrade(ILogger log, string obstacle);
 
     [LoggerMessage(60, LogLevel.Warning,
-        "The write-ahead log of {Node} was deleted or emptied, and has been replaced without a loss. The files "
-        + "store/*.log hold data: exclude the data folder from cleanups and log rotation")]
+        "The write-ahead log or manifest of {Node} was deleted or truncated, and has been replaced without a loss. The "
+        + "files in store/ hold data: exclude the data folder from cleanups and log rotation")]
     public static partial void LogReplaced(ILogger log, NodeId node);
 
     [LoggerMessage(50, LogLevel.Warning, "{Node} reports many retries: {Problem}. It has refused {Refused} so far")]
