@@ -198,6 +198,7 @@ internal sealed class BackgroundWork
             MeasureStore();
             await _cluster.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();
+            _voters.Tick();
             CatchUp.Tick();
             _retries.Tick();
             _cluster.RefreshPolicies();

@@ -20,7 +20,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
     /// <summary>The peers whose last answers contradict this disk, except those that have lost their votes.</summary>
     private NodeSet _objectors;
 
-    /// <summary>When a hello first arrived while this node had no majority; null if it had one at the last.</summary>
+    /// <summary>When this node was first seen without a majority; null if it had one when it last looked.</summary>
     private long? _isolatedSince;
 
     private enum Trust
@@ -31,21 +31,27 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         /// <summary>Either the sender's disk or this one may be the wrong one.</summary>
         Doubtful,
 
-        /// <summary>The sender is a voter.</summary>
+        /// <summary>The sender shares this node's history.</summary>
         Full,
     }
 
+    /// <summary>Whether this node has lacked a majority long enough for the voters to have answered.</summary>
+    private bool IsIsolated => _isolatedSince is { } since
+        && time.GetElapsedTime(since).TotalMilliseconds >= IsolationSuspicions * options.Timing.Suspicion;
+
+    /// <summary>Tracks the time without a majority, which is normal for a moment after a start.</summary>
+    /// <param name="hasMajority">Whether this node reaches a majority that includes other voters.</param>
+    public void NoteMajority(bool hasMajority) =>
+        _isolatedSince = hasMajority ? null : _isolatedSince ?? time.GetTimestamp();
+
     /// <param name="isAnswer">Whether the hello answers one of this process, at a listed address.</param>
     /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
-    /// <param name="hasMajority">Whether this node reaches a majority that includes other voters.</param>
     /// <param name="isStarting">Whether this node's <see cref="VoteCheck"/> is still open.</param>
-    public HelloVerdict Judge(
-        Hello theirs, bool isAnswer, ClusterConfiguration? mine, bool hasMajority, bool isStarting)
+    public HelloVerdict Judge(Hello theirs, bool isAnswer, ClusterConfiguration? mine, bool isStarting)
     {
         var evidence = EvidenceOfLoss(theirs);
         if (isAnswer) _objectors -= NodeSet.Of(theirs.Node);
         if (isAnswer && evidence is not null && !theirs.IsLost) _objectors = _objectors.With(theirs.Node);
-        var isIsolated = NoteIsolation(hasMajority);
         var trust = TrustIn(theirs, mine);
         if (trust == Trust.Full) return new() { Loss = evidence, FollowsConfiguration = true };
 
@@ -61,7 +67,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         return new()
         {
             Objection = dropsThisDisk ? "has a later configuration without this disk" : null,
-            FollowsConfiguration = isIsolated,
+            FollowsConfiguration = IsIsolated,
         };
     }
 
@@ -70,15 +76,13 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         // A copy and the disks of the real cluster contradict each other, so a contradiction alone decides nothing.
         var isMember = mine?.HasMember(hello.Node, hello.DiskId) == true;
         if (met.Contradiction(hello) is not null) return isMember && !hello.IsLost ? Trust.Doubtful : Trust.None;
-        if (mine is null) return Trust.Full;
 
-        // A voter that has just been removed reports its disk as lost, and may be the first to know of its removal.
-        var theirs = hello.Configuration;
-        var isMemberThere = theirs?.HasMember(hello.Node, hello.DiskId) == true;
-        if (isMember) return hello.IsLost && isMemberThere ? Trust.Doubtful : Trust.Full;
+        // A voter that is damaged, or has just been removed, still remembers only what happened in this cluster.
+        if (mine is null || isMember) return Trust.Full;
 
         // The sender was added later, either here or in a test cluster. A single voter has no one else to ask.
-        if (hello.IsLost || !isMemberThere || !theirs!.MayDescendFrom(mine)) return Trust.None;
+        if (hello is not { IsLost: false, Configuration: { } theirs }) return Trust.None;
+        if (!theirs.HasMember(hello.Node, hello.DiskId) || !theirs.MayDescendFrom(mine)) return Trust.None;
         return mine.Voters.Length == 1 || theirs.ToQuorum().IsMet(met.HoldersOf(theirs)) ? Trust.Full : Trust.Doubtful;
     }
 
@@ -95,15 +99,6 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
     /// <summary>Whether a majority of the voters in a peer's configuration contradicts this disk.</summary>
     private bool IsOutvoted(Hello theirs) =>
         theirs.Configuration is { Voters.Length: > 1 } other && other.ToQuorum().IsMet(_objectors);
-
-    /// <summary>Tracks the time without a majority, which is normal for a moment after a start.</summary>
-    /// <returns>Whether it has lasted long enough for the voters to have answered, if they were up.</returns>
-    private bool NoteIsolation(bool hasMajority)
-    {
-        _isolatedSince = hasMajority ? null : _isolatedSince ?? time.GetTimestamp();
-        return _isolatedSince is { } since
-            && time.GetElapsedTime(since).TotalMilliseconds >= IsolationSuspicions * options.Timing.Suspicion;
-    }
 }
 
 /// <summary>What a node takes from a peer's handshake. The default takes nothing.</summary>
@@ -113,7 +108,7 @@ internal readonly record struct HelloVerdict
     public string? Loss { get; init; }
 
     /// <summary>
-    /// Why this node must not begin to vote while the sender keeps answering; null if it may. In a message, the text
+    /// Why this node must not begin to vote while the sender keeps running; null if it may. In a message, the text
     /// follows the sender's name.
     /// </summary>
     public string? Objection { get; init; }

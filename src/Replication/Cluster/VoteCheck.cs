@@ -8,11 +8,16 @@ namespace OrleansKv.Replication.Cluster;
 /// </summary>
 internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider time)
 {
+    /// <summary>
+    /// How long an objection counts. Its sender repeats it several times per second, until it is stopped.
+    /// </summary>
+    private static readonly TimeSpan ObjectionLife = TimeSpan.FromSeconds(5);
+
     /// <summary>The nodes that have answered, with their disks.</summary>
     private readonly Dictionary<NodeId, Guid> _answered = new() { [options.Node] = disk };
 
-    /// <summary>The objections of peers that are not fully trusted. They count while these keep answering.</summary>
-    private readonly SortedDictionary<NodeId, string> _objections = [];
+    /// <summary>The objections of peers that are not fully trusted, and when each was last raised.</summary>
+    private readonly SortedDictionary<NodeId, (string Text, long At)> _objections = [];
     private readonly Lock _gate = new();
     private volatile bool _isOver;
     private volatile string? _obstacle;
@@ -36,23 +41,22 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
     }
 
     /// <summary>Records that a peer has answered this process's handshake.</summary>
-    /// <param name="objection">See <see cref="HelloVerdict.Objection"/>.</param>
-    public void Answered(NodeId peer, Guid peerDisk, string? objection)
+    public void Answered(NodeId peer, Guid peerDisk)
+    {
+        lock (_gate) _answered[peer] = peerDisk;
+    }
+
+    /// <summary>
+    /// Records a <see cref="HelloVerdict.Objection"/>. The peer need not be listed: a machine that was restored from a
+    /// snapshot has an old cluster file too.
+    /// </summary>
+    public void Objected(NodeId peer, string objection)
     {
         lock (_gate)
         {
-            _answered[peer] = peerDisk;
-            if (objection is not null) _objections[peer] = objection;
-            else _objections.Remove(peer);
+            _objections[peer] = (objection, time.GetTimestamp());
+            _isDisputed = true;
         }
-    }
-
-    /// <summary>Records that a peer has stopped answering.</summary>
-    public void Lost(NodeId peer)
-    {
-        lock (_gate)
-            if (_objections.Remove(peer))
-                _answered.Remove(peer);
     }
 
     /// <summary>Ends the check if all nodes have answered, or starts the final wait if a majority has.</summary>
@@ -69,7 +73,7 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
 
             // Another disk under the name of a voter knows nothing of this one.
             var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));
-            var dispute = Dispute(listed);
+            var dispute = Dispute();
             _isDisputed = dispute is not null;
             _isOver = !_isDisputed && (awaited.IsEmpty || _hasWaited);
             if (!_isOver && !_isDisputed && !_isWaiting && configuration.ToQuorum().Old.HasMajority(witnesses))
@@ -84,11 +88,15 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
         }
     }
 
-    private string? Dispute(NodeSet listed) => _objections.Where(objection => listed.Contains(objection.Key))
-        .Select(objection => $"{options.Node} does not vote, because {objection.Key} {objection.Value}."
-            + $" Either the data folder of {options.Node} is outdated, or one of the two folders has run in another"
-            + " cluster. Stop the node that has the wrong folder")
-        .FirstOrDefault();
+    private string? Dispute()
+    {
+        var self = options.Node;
+        foreach (var (peer, (text, at)) in _objections)
+            if (time.GetElapsedTime(at) < ObjectionLife)
+                return $"{self} does not vote, because {peer} {text}. If the data folder of {self} is an old copy,"
+                    + $" move it away and replace the disk. If that of {peer} has run in a test cluster, stop {peer}";
+        return null;
+    }
 
     private async Task WaitForTheRestAsync()
     {

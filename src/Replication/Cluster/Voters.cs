@@ -200,6 +200,17 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public void Serve() => _isServing = true;
 
+    /// <summary>Called once a second. Notices a majority, or that a node which objected has stopped.</summary>
+    public void Tick()
+    {
+        var hasMajority = HasMajorityWithPeers;
+        lock (_gate)
+        {
+            _judge.NoteMajority(hasMajority);
+            CheckAnswered();
+        }
+    }
+
     /// <summary>Stores a higher feature level, and then uses it.</summary>
     /// <exception cref="IOException">The replica's queue is full, or the replica has stopped.</exception>
     public async Task EnterAsync(int level)
@@ -222,13 +233,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public void NoteProgram(NodeId peer, PeerProgram? program)
     {
-        lock (_gate)
-        {
-            _releases = _releases.With(peer, program);
-            if (program is not null) return;
-            _check.Lost(peer);
-            CheckAnswered();
-        }
+        lock (_gate) _releases = _releases.With(peer, program);
     }
 
     public Hello HelloTo(NodeId peer)
@@ -284,10 +289,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <inheritdoc cref="ILocalIdentity.MeetAsync"/>
     public async Task MeetAsync(Hello theirs, bool isAnswer)
     {
-        var hasMajority = Quorum.Members.Count > 1 && HasMajority();
+        var hasMajority = HasMajorityWithPeers;
         HelloVerdict verdict;
         lock (_gate)
         {
+            _judge.NoteMajority(hasMajority);
+
             // A node that is neither listed nor a voter, as after its removal, matters only without a majority.
             if (hasMajority && !Listed.Contains(theirs.Node) && !IsOfCluster(theirs.Node)) return;
             if (_met.Contradiction(theirs) is { } reason)
@@ -298,8 +305,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
             }
             // An old disk that runs at another address must not displace the voter that has its name.
             if (isAnswer || IsMember(theirs) || _met.VotingDisk(theirs.Node, _configuration) is null) _met.Add(theirs);
-            verdict = _judge.Judge(theirs, isAnswer, _configuration, hasMajority, isStarting: !_check.IsOver);
+            verdict = _judge.Judge(theirs, isAnswer, _configuration, isStarting: !_check.IsOver);
             if (verdict.Loss is { } evidence) MarkLost(theirs.Node, evidence);
+            if (verdict.Objection is { } objection) _check.Objected(theirs.Node, objection);
             if (theirs.Configuration is not { } known) Apply(_formation.On(theirs, _configuration, IsServing));
             else if (verdict.FollowsConfiguration) Learn(known);
         }
@@ -318,7 +326,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         {
             // Only an answer to this process's hello counts. Any other hello may be old, and omit what the peer has
             // since seen of this disk (rule R41).
-            _check.Answered(theirs.Node, theirs.DiskId, verdict.Objection);
+            _check.Answered(theirs.Node, theirs.DiskId);
             CheckAnswered();
         }
     }
@@ -341,6 +349,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     /// <summary>This node's entry in the list of voters; null if there is none, or it names another disk.</summary>
     private Voter? Mine => _configuration?.Find(_options.Node) is { } voter && IsMine(voter) ? voter : null;
+
+    private bool HasMajorityWithPeers => Quorum.Members.Count > 1 && HasMajority();
 
     private bool IsMine(Voter voter) =>
         voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId;

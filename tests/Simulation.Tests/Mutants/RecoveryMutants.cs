@@ -62,25 +62,26 @@ internal static class RecoveryMutants
         In("two-copies", "a running voter gives its vote to a majority of copies", new(
             typeof(HelloJudge), "Judge", "&& isStarting", "")),
         In("two-copies", "a node starts to vote although a doubtful peer objects", new(
-            typeof(VoteCheck), "Update", "_isDisputed = dispute is not null;", "")),
+            typeof(VoteCheck), "Update", "_isDisputed = dispute is not null;", "_isDisputed = false;")),
         In("disk-of-test-cluster", "one voter of a later configuration is trusted", new(
             typeof(HelloJudge), "TrustIn", "mine.Voters.Length == 1", "mine.Voters.Length > 0")),
         In("disk-of-test-cluster", "a node that has just started counts as isolated", new(
-            typeof(HelloJudge), "NoteIsolation", ">= IsolationSuspicions *", ">= 0 *")),
+            typeof(HelloJudge), "IsIsolated", ">= IsolationSuspicions *", ">= 0 *")),
         In("stale-majority", "a majority of a later configuration is not trusted", new(
             typeof(HelloJudge), "TrustIn", "|| theirs.ToQuorum().IsMet(met.HoldersOf(theirs))", "")),
         In("one-new-voter-left", "an isolated node never follows a single new voter", new(
-            typeof(HelloJudge), "Judge", "FollowsConfiguration = isIsolated", "FollowsConfiguration = hasMajority")),
+            typeof(HelloJudge), "Judge", "FollowsConfiguration = IsIsolated", "FollowsConfiguration = false")),
         In("removed-nodes-return", "a node votes although a new voter has a configuration without it", new(
-            typeof(HelloJudge), "Judge", "Objection = dropsThisDisk ?", "Objection = hasMajority ?")),
+            typeof(HelloJudge), "Judge", "Objection = dropsThisDisk ?", "Objection = mine is null ?")),
         In("copy-of-replaced-disk", "a configuration with a dropped disk is believed", new(
             typeof(ClusterConfiguration), "MayDescendFrom", "voter.Joined > earlier.ConfigurationEpoch",
             "voter.Joined > 0")),
         In("old-disk-greets", "an old disk displaces the voter of its name", new(
             typeof(Voters), "MeetAsync", "isAnswer || IsMember(theirs) ||", "theirs is not null ||")),
         In("removed-nodes-object", "an old copy ignores the nodes that were removed since", new(
-            typeof(HelloJudge), "TrustIn", "if (mine is null) return Trust.Full;",
-            "if (mine is null) return Trust.Full; if (hello.IsLost && isMember) return Trust.None;")),
+            typeof(HelloJudge), "TrustIn", "mine is null || isMember", "mine is null || (isMember && !hello.IsLost)")),
+        In("restored-machine", "only the objections in answers count", new(
+            typeof(Voters), "MeetAsync", "if (verdict.Objection is", "if (isAnswer && verdict.Objection is")),
     ];
 
     private static IEnumerable<Mutant> OfProcedures =>

@@ -162,6 +162,26 @@ internal static class RecoveryScenarios
         }));
     }
 
+    /// <summary>
+    /// The machine of A is restored from before D and E were added, so it has no address for them. C was down all that
+    /// time. Only the hellos that D and E send show A that it is outdated.
+    /// </summary>
+    public static void MachineIsRestoredWithItsClusterFile(Stage stage)
+    {
+        stage.Crash("C");
+        stage.Pass(Settled);
+        stage.Write('A', stage.World.Keys[1], 1);
+        var copy = stage['A'].Disk.Content.Copy();
+        stage.ChangeTo('A', "ABCDE");
+        stage.Write('A', stage.World.Keys[0], 1);
+        stage.Crash("BF");
+        stage['A'].GoBackward(copy);
+        stage['A'].Unlisted = stage['C'].Unlisted = Stage.Set("DEF");
+        stage.Start("AC");
+        if (stage.World.Loop.Run(5 * Settled, () => stage['A'].Host!.IsReady))
+            throw new Violation(null, "the old copy serves");
+    }
+
     /// <summary>C has missed a change, and only one of the new voters is left to tell it.</summary>
     public static void OneNewVoterIsLeft(Stage stage)
     {
@@ -169,6 +189,7 @@ internal static class RecoveryScenarios
         stage.Crash("C");
         stage.ChangeTo('A', "CDE");
         stage.Crash("ABEF");
+        stage.Pass(100); // earlier hellos are no longer on their way
         stage.Start("C");
         ExpectUnharmed(stage, "CD");
     }

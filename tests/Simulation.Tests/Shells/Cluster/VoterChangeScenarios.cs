@@ -57,6 +57,7 @@ internal static class VoterChangeScenarios
             ["stale-majority"] = (3, RecoveryScenarios.StaleMajority),
             ["one-new-voter-left"] = (3, RecoveryScenarios.OneNewVoterIsLeft),
             ["removed-nodes-return"] = (3, RecoveryScenarios.RemovedNodesReturn),
+            ["restored-machine"] = (3, RecoveryScenarios.MachineIsRestoredWithItsClusterFile),
             ["outdated-voter"] = (5, RecoveryScenarios.OldDiskMeetsOutdatedVoter),
             ["old-disk-greets"] = (3, RecoveryScenarios.OldDiskGreetsAgain),
             ["removed-nodes-object"] = (3, RecoveryScenarios.RemovedNodesObject),
