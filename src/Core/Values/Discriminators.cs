@@ -61,7 +61,8 @@ internal sealed class Discriminators(
             item.Remove(property);
             contract = ContractOf(found.DerivedType);
         }
-        return json.Deserialize(contract);
+        var edited = json?.ToJsonString(declared.Options) ?? "null";
+        return MemberNames.Deserialize(Encoding.UTF8.GetBytes(edited), contract);
     }
 
     private static Discriminators? Find(JsonTypeInfo declared)

@@ -102,6 +102,40 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
         return OfJson(value, json);
     }
 
+    /// <summary>
+    /// Reads the value as JSON, as the typed calls of a client do. Use it for the values that batches, transactions
+    /// and queues return. Member names are matched without regard to case.
+    /// </summary>
+    /// <param name="options">The Json options of the client; null: the web defaults, which a client has too.</param>
+    /// <exception cref="JsonException">The value is not JSON of this type.</exception>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    [OverloadResolutionPriority(1)] // new() means options
+    public T? ToObject<T>(JsonSerializerOptions? options = null)
+    {
+        options ??= JsonSerializerOptions.Web;
+        options.MakeReadOnly(populateMissingResolver: true);
+        return ToObject((JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+    }
+
+    /// <inheritdoc cref="ToObject{T}(JsonSerializerOptions?)"/>
+    /// <param name="type">How the value is read.</param>
+    public T? ToObject<T>(JsonTypeInfo<T> type)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        if (typeof(T) == typeof(Value)) return (T)(object)this;
+        try
+        {
+            return (T?)(Discriminators.Of(type) is { } derived
+                ? derived.Deserialize(Bytes.Span)
+                : MemberNames.Deserialize(Bytes, type));
+        }
+        catch (JsonException e) when (AdviceFor(typeof(T)) is { } advice)
+        {
+            throw new JsonException($"{advice} {e.Message}", e.Path, e.LineNumber, e.BytePositionInLine, e);
+        }
+    }
+
     /// <summary>Whether both have equal bytes and the same media type.</summary>
     public bool Equals(Value? other) =>
         other is not null && ContentType == other.ContentType && Bytes.Span.SequenceEqual(other.Bytes.Span);
@@ -130,6 +164,20 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
             ? new(json, Json)
             : throw new ArgumentException(
                 $"The value is longer than {Limits.ValueBytes} bytes as JSON.", nameof(value));
+    }
+
+    /// <summary>Names the call that reads this value, after a typed read has failed.</summary>
+    /// <returns>Null if the value is JSON that merely has the wrong shape.</returns>
+    private string? AdviceFor(Type wanted)
+    {
+        var isString = Bytes.Span is [(byte)'"', ..] && wanted != typeof(string);
+        if (ValueJson.IsJson(ContentType))
+            return isString ? "It is a JSON string, as SetAsync stores a string: GetAsync<string> reads it." : null;
+        if (wanted != typeof(string) && wanted != typeof(byte[]) && ValueJson.IsWellFormed(Bytes.Span)) return null;
+        return ContentType.StartsWith("text/", StringComparison.OrdinalIgnoreCase)
+            ? "It is text, as SetStringAsync and the grains' SetAsync store it: read it with GetStringAsync, or store "
+                + "JSON with the client's SetAsync."
+            : "It was not stored as JSON: read it with GetBytesAsync, or store JSON with the client's SetAsync.";
     }
 
     private static string? ProblemOf(string mediaType)
