@@ -107,7 +107,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default)
     {
         var watch = new GrainWatch(_store, _time, _logger, Key.CheckPrefix(prefix), options.Checked());
-        return Detached.EnumerateAsync(watch.RunAsync(cancellationToken), cancellationToken);
+        return Detached.EnumerateAsync(watch.RunAsync(cancellationToken), cancellationToken).Narrowed(prefix, options);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Client;
 
 /// <summary>Changes that <see cref="IKeyValueClient"/> has no method for.</summary>
@@ -35,6 +37,19 @@ public static class ChangeCalls
         return result.FoundOrThrow(key) ? result.OrThrow(key).Value : null;
     }
 
+    /// <inheritdoc cref="GetAndDeleteAsync(IKeyValueClient, string, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<Value?> GetAndDeleteAsync(
+        this IKeyValueClient client, string key, CancellationToken cancellationToken) =>
+        GetAndDeleteAsync(client, key, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetAndDeleteAsync(IKeyValueClient, string, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<Value?> GetAndDeleteAsync(
+        this IKeyValueClient client, string key, long ifRevision, CancellationToken cancellationToken = default) =>
+        GetAndDeleteAsync(client, key, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
     /// <summary>Adds bytes to the end of a value, atomically; an absent key is created with this value.</summary>
     /// <param name="value">
     /// The bytes to append, such as from <see cref="Value.FromText"/>. An existing key keeps its media type.
@@ -47,4 +62,18 @@ public static class ChangeCalls
         CancellationToken cancellationToken = default) =>
         (await client.TryChangeAsync(new BatchOperation.Append(key, value, options), cancellationToken)
             .ConfigureAwait(false)).OrThrow(key).Number!.Value;
+
+    /// <inheritdoc cref="AppendAsync(IKeyValueClient, string, Value, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> AppendAsync(
+        this IKeyValueClient client, string key, Value value, CancellationToken cancellationToken) =>
+        AppendAsync(client, key, value, options: null, cancellationToken);
+
+    /// <inheritdoc cref="AppendAsync(IKeyValueClient, string, Value, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> AppendAsync(
+        this IKeyValueClient client, string key, Value value, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        AppendAsync(client, key, value, WriteOptions.IfRevision(ifRevision), cancellationToken);
 }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Client;
 
 /// <summary>Lists, measures, searches and deletes folders of keys.</summary>
@@ -42,6 +44,12 @@ public static class FolderCalls
         if (FolderWalk.ProblemOfDelete(range) is { } problem) throw new ArgumentException(problem, nameof(range));
         return WalkOf(client).DeleteAllAsync(range, deleted => progress?.Report(deleted), cancellationToken);
     }
+
+    /// <inheritdoc cref="DeleteRangeAsync(IKeyValueClient, KeyRange, IProgress{long}?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means progress
+    public static Task<long> DeleteRangeAsync(
+        this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken) =>
+        DeleteRangeAsync(client, range, progress: null, cancellationToken);
 
     internal static (FolderEntry[], string?) KeysOf(EntryPage page) =>
         ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.Value))], page.Cursor);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace OrleansKv.Client;
@@ -14,9 +15,16 @@ public static class PlainCalls
     /// <summary>Reads the bytes of a key, linearizably.</summary>
     /// <returns>The stored bytes; null if there is no such key.</returns>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
-    public static async Task<ReadOnlyMemory<byte>?> GetBytesAsync(
+    public static Task<ReadOnlyMemory<byte>?> GetBytesAsync(
         this IKeyValueClient client, string key, CancellationToken cancellationToken = default) =>
-        (await FindAsync(client, key, cancellationToken).ConfigureAwait(false))?.Value.Bytes;
+        GetBytesAsync(client, key, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetBytesAsync(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static async Task<ReadOnlyMemory<byte>?> GetBytesAsync(
+        this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
+        (await FindAsync(client, key, options, cancellationToken).ConfigureAwait(false))?.Value.Bytes;
 
     /// <summary>Reads the text of a key, linearizably.</summary>
     /// <returns>
@@ -24,9 +32,16 @@ public static class PlainCalls
     /// stored as JSON this is the JSON text, quotes included: read a JSON string with GetAsync&lt;string&gt;.
     /// </returns>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
-    public static async Task<string?> GetStringAsync(
+    public static Task<string?> GetStringAsync(
         this IKeyValueClient client, string key, CancellationToken cancellationToken = default) =>
-        await FindAsync(client, key, cancellationToken).ConfigureAwait(false) is { } found
+        GetStringAsync(client, key, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetStringAsync(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static async Task<string?> GetStringAsync(
+        this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
+        await FindAsync(client, key, options, cancellationToken).ConfigureAwait(false) is { } found
             ? Encoding.UTF8.GetString(found.Value.Bytes.Span)
             : null;
 
@@ -46,6 +61,15 @@ public static class PlainCalls
         this IKeyValueClient client, string key, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) =>
         SetBytesAsync(client, key, bytes, options: null, cancellationToken);
 
+    /// <inheritdoc
+    /// cref="SetBytesAsync(IKeyValueClient, string, ReadOnlyMemory{byte}, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetBytesAsync(
+        this IKeyValueClient client, string key, ReadOnlyMemory<byte> bytes, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        SetBytesAsync(client, key, bytes, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
     /// <summary>Stores the text as text/plain, in UTF-8.</summary>
     /// <returns>The new revision of the key.</returns>
     /// <exception cref="ArgumentException">
@@ -62,6 +86,14 @@ public static class PlainCalls
     public static Task<long> SetStringAsync(
         this IKeyValueClient client, string key, string text, CancellationToken cancellationToken) =>
         SetStringAsync(client, key, text, options: null, cancellationToken);
+
+    /// <inheritdoc cref="SetStringAsync(IKeyValueClient, string, string, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetStringAsync(
+        this IKeyValueClient client, string key, string text, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        SetStringAsync(client, key, text, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     /// <summary>Deletes a key.</summary>
     /// <returns>False when there was no such key.</returns>
@@ -110,6 +142,20 @@ public static class PlainCalls
     public static Task<long> IncrementAsync(
         this IKeyValueClient client, string key, long by, CancellationToken cancellationToken) =>
         IncrementAsync(client, key, by, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IncrementAsync(IKeyValueClient, string, long, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> IncrementAsync(
+        this IKeyValueClient client, string key, CancellationToken cancellationToken) =>
+        IncrementAsync(client, key, by: 1, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IncrementAsync(IKeyValueClient, string, long, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> IncrementAsync(
+        this IKeyValueClient client, string key, [Optional, DefaultParameterValue(1L)] long by, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        IncrementAsync(client, key, by, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     /// <summary>Sets when the key expires without sending its value.</summary>
     /// <param name="timeToLive">The time from now until the key expires, or null for no expiry.</param>
@@ -166,9 +212,9 @@ public static class PlainCalls
     }
 
     private static async Task<ReadResult.Found?> FindAsync(
-        IKeyValueClient client, string key, CancellationToken cancellationToken)
+        IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return (await client.TryGetAsync(key, null, cancellationToken).ConfigureAwait(false)).OrThrow();
+        return (await client.TryGetAsync(key, options, cancellationToken).ConfigureAwait(false)).OrThrow();
     }
 }

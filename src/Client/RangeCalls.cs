@@ -23,6 +23,12 @@ public static class RangeCalls
         return EntriesAsync(client, QueryOf(client, range), values, limit ?? long.MaxValue, cancellationToken);
     }
 
+    /// <inheritdoc cref="ListRangeAsync(IKeyValueClient, KeyRange, bool, int?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means values
+    public static IAsyncEnumerable<KeyEntry> ListRangeAsync(
+        this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken) =>
+        ListRangeAsync(client, range, values: false, limit: null, cancellationToken);
+
     /// <summary>
     /// Counts the keys of a range without reading their values. A key that is created or deleted meanwhile, or has just
     /// expired, may or may not be counted. The same holds for a key whose put had an unknown outcome.

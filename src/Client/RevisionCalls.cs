@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
@@ -62,6 +63,12 @@ public static class RevisionCalls
         (await client.TryChangeAsync(change, cancellationToken).ConfigureAwait(false)).OrThrow(key);
         return old;
     }
+
+    /// <inheritdoc cref="RevertAsync(IKeyValueClient, string, long?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means toRevision
+    public static Task<KeyRevision> RevertAsync(
+        this IKeyValueClient client, string key, CancellationToken cancellationToken) =>
+        RevertAsync(client, key, toRevision: null, cancellationToken);
 
     private static KeyRevision Target(string key, KeyHistory history, long? revision)
     {

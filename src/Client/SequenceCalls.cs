@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Client;
 
 /// <summary>Adds entries to sequences, whose keys the store numbers.</summary>
@@ -18,6 +20,12 @@ public static class SequenceCalls
         var result = await client.TryPushAsync(prefix, value, options, cancellationToken).ConfigureAwait(false);
         return SequenceKeys.KeyAt(prefix, result.OrThrow(prefix).Number!.Value);
     }
+
+    /// <inheritdoc cref="PushAsync(IKeyValueClient, string, Value, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<string> PushAsync(
+        this IKeyValueClient client, string prefix, Value value, CancellationToken cancellationToken) =>
+        PushAsync(client, prefix, value, options: null, cancellationToken);
 
     /// <summary>Validates a push, and represents it as a put whose key is the prefix of the sequence.</summary>
     /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>

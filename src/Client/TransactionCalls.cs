@@ -54,12 +54,34 @@ public static class TransactionCalls
     /// <summary>Reads several keys as a consistent snapshot, which never shows only part of a transaction.</summary>
     /// <returns>The entries in the order of the keys, with null for each missing key.</returns>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
+    public static Task<IReadOnlyList<KeyEntry?>> GetManyAsync(
+        this IKeyValueClient client, IEnumerable<string> keys, CancellationToken cancellationToken = default) =>
+        GetManyAsync(client, keys, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetManyAsync(IKeyValueClient, IEnumerable{string}, CancellationToken)"/>
+    /// <param name="options">
+    /// The consistency, and the deadline of each request. Settled first settles every key, with a request for each. A
+    /// snapshot is always linearizable, also with Local. Name the type: a bare new() means a token.
+    /// </param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<IReadOnlyList<KeyEntry?>> GetManyAsync(
-        this IKeyValueClient client, IEnumerable<string> keys, CancellationToken cancellationToken = default)
+        this IKeyValueClient client, IEnumerable<string> keys, ReadOptions? options,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var gets = GetsOf(keys);
-        var read = await client.TryTransactAsync(new Transaction().Then(gets), cancellationToken).ConfigureAwait(false);
+        var (gets, given) = (GetsOf(keys), options.Checked());
+        if (given.Consistency == Consistency.Settled)
+            await Parallel.ForEachAsync(
+                gets.Distinct(),
+                new ParallelOptions
+                {
+                    MaxDegreeOfParallelism = BatchSchedule.Concurrent,
+                    CancellationToken = cancellationToken,
+                },
+                async (get, stop) => (await client.TryGetAsync(get.Key, given, stop).ConfigureAwait(false)).OrThrow())
+                .ConfigureAwait(false);
+        var snapshot = new Transaction { Deadline = given.Deadline }.Then(gets);
+        var read = await client.TryTransactAsync(snapshot, cancellationToken).ConfigureAwait(false);
         return read.Outcome is WriteResult.Committed
             ? EntriesOf(gets, read)
             : throw new StoreUnavailableException(OutcomeTable.Describe(read.Outcome).Reason);
@@ -79,12 +101,26 @@ public static class TransactionCalls
     /// Reads values of one type as a consistent snapshot, which never shows only part of a transaction.
     /// </summary>
     /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
-    public static async Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
+    public static Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
         this IKeyValueClient client, IEnumerable<string> keys, JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default) =>
+        GetManyAsync(client, keys, type, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetManyAsync(IKeyValueClient, IEnumerable{string}, ReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
+        this IKeyValueClient client, IEnumerable<string> keys, ReadOptions? options,
+        CancellationToken cancellationToken = default) =>
+        GetManyAsync(client, keys, TypedCalls.InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="GetManyAsync(IKeyValueClient, IEnumerable{string}, ReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static async Task<IReadOnlyList<Entry<T>?>> GetManyAsync<T>(
+        this IKeyValueClient client, IEnumerable<string> keys, JsonTypeInfo<T> type, ReadOptions? options,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(type);
-        var entries = await GetManyAsync(client, keys, cancellationToken).ConfigureAwait(false);
+        var entries = await GetManyAsync(client, keys, options, cancellationToken).ConfigureAwait(false);
         return [.. entries.Select(found => found is null
             ? null
             : new Entry<T>(TypedCalls.Decode(found.Key, found.Value!, type), found.Revision, found.ExpiresAt))];

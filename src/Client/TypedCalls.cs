@@ -13,7 +13,7 @@ namespace OrleansKv.Client;
 /// When the task of a set completes, the value is on the disks of a majority. All calls have the client's deadline,
 /// or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option and for a value
 /// whose content would not come back from its JSON, and a <see cref="RequestRefusedException"/> for what a node
-/// rejects. A <see cref="Value"/> is stored and read unchanged.
+/// rejects. A <see cref="Value"/> is stored and read unchanged. A read matches member names without regard to case.
 /// </remarks>
 public static class TypedCalls
 {
@@ -30,10 +30,24 @@ public static class TypedCalls
 
     /// <inheritdoc cref="GetAsync{T}(IKeyValueClient, string, CancellationToken)"/>
     /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
-    public static async Task<T?> GetAsync<T>(
+    public static Task<T?> GetAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default) =>
-        await FindAsync(client, key, type, cancellationToken).ConfigureAwait(false) is { } entry
+        GetAsync(client, key, type, options: null, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static Task<T?> GetAsync<T>(
+        this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
+        GetAsync(client, key, InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(IKeyValueClient, string, ReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static async Task<T?> GetAsync<T>(
+        this IKeyValueClient client, string key, JsonTypeInfo<T> type, ReadOptions? options,
+        CancellationToken cancellationToken = default) =>
+        await FindAsync(client, key, type, options, cancellationToken).ConfigureAwait(false) is { } entry
             ? entry.Value
             : default;
 
@@ -47,13 +61,27 @@ public static class TypedCalls
 
     /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, CancellationToken)"/>
     /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
-    public static async Task<Entry<T>?> FindAsync<T>(
+    public static Task<Entry<T>?> FindAsync<T>(
         this IKeyValueClient client, string key, JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default) =>
+        FindAsync(client, key, type, options: null, cancellationToken);
+
+    /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, CancellationToken)"/>
+    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static Task<Entry<T>?> FindAsync<T>(
+        this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
+        FindAsync(client, key, InfoOf<T>(client), options, cancellationToken);
+
+    /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, ReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public static async Task<Entry<T>?> FindAsync<T>(
+        this IKeyValueClient client, string key, JsonTypeInfo<T> type, ReadOptions? options,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(type);
-        var result = await client.TryGetAsync(key, null, cancellationToken).ConfigureAwait(false);
+        var result = await client.TryGetAsync(key, options, cancellationToken).ConfigureAwait(false);
         return result.OrThrow() is { } found
             ? new(Decode(key, found.Value, type), found.Revision, found.ExpiresAt)
             : null;
@@ -107,6 +135,13 @@ public static class TypedCalls
         this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         SetAsync(client, key, value, type, options: null, cancellationToken);
 
+    /// <inheritdoc cref="SetAsync{T}(IKeyValueClient, string, T, long, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<long> SetAsync<T>(
+        this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        SetAsync(client, key, value, type, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
     /// <summary>Stores the value as JSON. A failed write is returned as a result instead of thrown.</summary>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [OverloadResolutionPriority(1)] // new() means options
@@ -122,6 +157,14 @@ public static class TypedCalls
         TrySetAsync(client, key, value, options: null, cancellationToken);
 
     /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        TrySetAsync(client, key, value, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
+    /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
     /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
     public static Task<WriteResult> TrySetAsync<T>(
         this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, WriteOptions? options = null,
@@ -131,6 +174,20 @@ public static class TypedCalls
         ArgumentNullException.ThrowIfNull(type);
         return client.TrySetAsync(key, Encode(key, value, type), options, cancellationToken);
     }
+
+    /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        TrySetAsync(client, key, value, type, options: null, cancellationToken);
+
+    /// <inheritdoc cref="TrySetAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<WriteResult> TrySetAsync<T>(
+        this IKeyValueClient client, string key, T value, JsonTypeInfo<T> type, long ifRevision,
+        CancellationToken cancellationToken = default) =>
+        TrySetAsync(client, key, value, type, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     internal static Value Encode<T>(string key, T value, JsonTypeInfo<T> type)
     {
@@ -190,13 +247,8 @@ public static class TypedCalls
         return (default, $"The value ({stored.ContentType}) is not JSON of the type {typeof(T).Name}: {reason}");
     }
 
-    private static T? Deserialize<T>(Value stored, JsonTypeInfo<T> type)
-    {
-        if (typeof(T) == typeof(Value)) return (T)(object)WrappedValues.Unwrap(stored);
-        return Discriminators.Of(type) is { } derived
-            ? (T?)derived.Deserialize(stored.Bytes.Span)
-            : JsonSerializer.Deserialize(stored.Bytes.Span, type);
-    }
+    private static T? Deserialize<T>(Value stored, JsonTypeInfo<T> type) =>
+        typeof(T) == typeof(Value) ? (T)(object)WrappedValues.Unwrap(stored) : stored.ToObject(type);
 
     private static JsonException Named(string what, JsonException e) =>
         new($"{what}: {e.Message}", e.Path, e.LineNumber, e.BytePositionInLine, e);

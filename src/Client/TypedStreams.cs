@@ -56,6 +56,18 @@ public static class TypedStreams
         return Detached.EnumerateAsync(events, cancellationToken);
     }
 
+    /// <inheritdoc cref="WatchAsync{T}(IKeyValueClient, string, WatchOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
+        this IKeyValueClient client, string prefix, CancellationToken cancellationToken) =>
+        WatchAsync<T>(client, prefix, options: null, cancellationToken);
+
+    /// <inheritdoc cref="WatchAsync{T}(IKeyValueClient, string, WatchOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
+        this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        WatchAsync(client, prefix, type, options: null, cancellationToken);
+
     private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type)
     {
         var (value, error) = TypedCalls.TryDecode(put.Value!, type);

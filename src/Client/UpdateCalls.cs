@@ -19,13 +19,16 @@ public static class UpdateCalls
     /// </summary>
     /// <param name="update">
     /// Computes the new value from the current one (the type's default if there is no such key). May be called
-    /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler.
+    /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler. If it returns
+    /// null, an absent key stays absent, and an existing key is set to JSON's null; it is not deleted.
     /// </param>
     /// <param name="options">
     /// The time to live and the deadline. A condition or idempotency key is ignored, with a warning in the log. Prefer
     /// the overload with <see cref="UpdateOptions"/>.
     /// </param>
-    /// <returns>The value that was stored, with its revision.</returns>
+    /// <returns>
+    /// The value that was stored, with its revision; null and the revision 0 if nothing was created.
+    /// </returns>
     /// <exception cref="ConditionFailedException">
     /// The condition of the UpdateOptions does not hold, or the update conflicted with other changes 100 times.
     /// </exception>
@@ -51,6 +54,13 @@ public static class UpdateCalls
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, CancellationToken cancellationToken) =>
         UpdateAsync(client, key, update, new UpdateOptions(), cancellationToken);
+
+    /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
+    public static Task<Entry<T>> UpdateAsync<T>(
+        this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type,
+        CancellationToken cancellationToken) =>
+        UpdateAsync(client, key, update, type, new UpdateOptions(), cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
     /// <param name="options">The condition, the expiry and the deadline.</param>
@@ -118,6 +128,7 @@ public static class UpdateCalls
                 change = change with { TimeToLive = null, ExpiresAt = found.ExpiresAt };
 
             var (value, json) = await caller.InvokeAsync(() => Compute(found), cancellation).ConfigureAwait(false);
+            if (json is null) return new(value, Revision: 0, ExpiresAt: null);
             var result = await client.TrySetAsync(key, json, change, cancellation).ConfigureAwait(false);
             failed = result as WriteResult.ConditionFailed;
             if (failed is null) return new(value, WithAdvice(result).OrThrow(key).Revision, change.ExpiresAt);
@@ -125,10 +136,10 @@ public static class UpdateCalls
         throw new ConditionFailedException(key, failed?.Revision);
 
         // The new value may share objects with a grain's state, so it is encoded in the same turn.
-        (T, Value) Compute(ReadResult.Found? found)
+        (T, Value?) Compute(ReadResult.Found? found)
         {
             var value = update(found is null ? default : TypedCalls.Decode(key, found.Value, type));
-            return (value, TypedCalls.Encode(key, value, type));
+            return (value, found is null && value is null ? null : TypedCalls.Encode(key, value, type));
         }
     }
 

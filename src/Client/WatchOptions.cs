@@ -3,6 +3,12 @@ namespace OrleansKv.Client;
 /// <summary>Options of a watch.</summary>
 public sealed record WatchOptions
 {
+    /// <summary>
+    /// Whether to watch only the key that equals the prefix. The client drops the events of longer keys, which the node
+    /// still sends.
+    /// </summary>
+    public bool ExactKey { get; init; }
+
     /// <summary>Whether puts include their values. Default true.</summary>
     public bool Values { get; init; } = true;
 

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Grains;
 
 /// <summary>The operations on one key, for .NET services with an Orleans client.</summary>
@@ -9,7 +11,10 @@ namespace OrleansKv.Grains;
 /// </remarks>
 public static class KeyGrainCalls
 {
-    /// <summary>Stores the text, replacing any existing value.</summary>
+    /// <summary>
+    /// Stores the text, replacing any existing value. Unlike the client's SetAsync, it does not store JSON: a client
+    /// reads it with GetStringAsync.
+    /// </summary>
     /// <returns>The revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -40,6 +45,11 @@ public static class KeyGrainCalls
         this IKeyGrain key, long by = 1, CancellationToken cancellationToken = default) =>
         (await key.TryIncrementAsync(by, cancellationToken)).EnsureNumber(key.GetPrimaryKeyString());
 
+    /// <inheritdoc cref="IncrementAsync(IKeyGrain, long, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means the amount
+    public static Task<long> IncrementAsync(this IKeyGrain key, CancellationToken cancellationToken) =>
+        key.IncrementAsync(by: 1, cancellationToken);
+
     /// <summary>Sets when the key expires (null: never), and keeps its value.</summary>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -66,6 +76,11 @@ public static class KeyGrainCalls
     public static Task<KeyWrite> TryIncrementAsync(
         this IKeyGrain key, long by = 1, CancellationToken cancellationToken = default) =>
         Checked(key).ChangeAsync(TextChanges.Increment(by), cancellationToken).OrUnknown();
+
+    /// <inheritdoc cref="TryIncrementAsync(IKeyGrain, long, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means the amount
+    public static Task<KeyWrite> TryIncrementAsync(this IKeyGrain key, CancellationToken cancellationToken) =>
+        key.TryIncrementAsync(by: 1, cancellationToken);
 
     /// <summary>Sets when the key expires (null: never); the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryTouchAsync(

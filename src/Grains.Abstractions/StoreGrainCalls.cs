@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Grains;
 
 /// <summary>The operations on any key, through a node's store grain.</summary>
@@ -16,7 +18,10 @@ public static class StoreGrainCalls
         return grains.GetGrain<IStoreGrain>(0);
     }
 
-    /// <summary>Stores the text, replacing any existing value.</summary>
+    /// <summary>
+    /// Stores the text, replacing any existing value. Unlike the client's SetAsync, it does not store JSON: a client
+    /// reads it with GetStringAsync.
+    /// </summary>
     /// <returns>The revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -47,6 +52,11 @@ public static class StoreGrainCalls
         this IStoreGrain store, string key, long by = 1, CancellationToken cancellationToken = default) =>
         (await store.TryIncrementAsync(key, by, cancellationToken)).EnsureNumber(key);
 
+    /// <inheritdoc cref="IncrementAsync(IStoreGrain, string, long, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means the amount
+    public static Task<long> IncrementAsync(this IStoreGrain store, string key, CancellationToken cancellationToken) =>
+        store.IncrementAsync(key, by: 1, cancellationToken);
+
     /// <summary>Sets when the key expires (null: never), and keeps its value.</summary>
     /// <returns>False when there was no such key.</returns>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -75,6 +85,12 @@ public static class StoreGrainCalls
     public static Task<KeyWrite> TryIncrementAsync(
         this IStoreGrain store, string key, long by = 1, CancellationToken cancellationToken = default) =>
         Checked(store, key).ChangeAsync(key, TextChanges.Increment(by), cancellationToken).OrUnknown();
+
+    /// <inheritdoc cref="TryIncrementAsync(IStoreGrain, string, long, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means the amount
+    public static Task<KeyWrite> TryIncrementAsync(
+        this IStoreGrain store, string key, CancellationToken cancellationToken) =>
+        store.TryIncrementAsync(key, by: 1, cancellationToken);
 
     /// <summary>Sets when the key expires (null: never); the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryTouchAsync(

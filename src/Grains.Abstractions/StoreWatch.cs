@@ -30,6 +30,12 @@ public static class StoreWatch
             .Where(step => step.Event is not null).Select(step => step.Event!);
     }
 
+    /// <inheritdoc cref="WatchAsync(IStoreGrain, string, string?, bool, bool, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means the token of an event
+    public static IAsyncEnumerable<KeyEvent> WatchAsync(
+        this IStoreGrain store, string prefix, CancellationToken cancellationToken) =>
+        store.WatchAsync(prefix, token: null, cancellationToken: cancellationToken);
+
     /// <summary>
     /// Watches the keys with a prefix. Kept for code that uses the first release's argument name, <c>cancellation</c>.
     /// </summary>

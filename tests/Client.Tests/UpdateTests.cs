@@ -28,6 +28,22 @@ public sealed class UpdateTests
     }
 
     [Fact]
+    public async Task Null_creates_no_key_and_is_stored_in_an_existing_one()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        var store = cluster.Client();
+        Assert.Equal(new(null, 0, null), await store.UpdateAsync<string?>("k", old => old));
+        Assert.Equal(new(null, 0, null), await store.UpdateAsync<int?>("k", n => n + 1, new() { TimeToLive = Hour }));
+        Assert.Equal(new(null, 0, null), await store.UpdateAsync<Value?>("k", old => old, new UpdateOptions()));
+        Assert.All(cluster.A.Requests, request => Assert.Equal("GET", request.Method));
+
+        var revision = await store.SetAsync("k", "v", WriteOptions.IfAbsent);
+        Assert.Equal(revision + 1, (await store.UpdateAsync<string?>("k", _ => null)).Revision);
+        Assert.Equal("null", await store.GetStringAsync("k"));
+        Assert.NotEqual(0, (await store.UpdateAsync<int>("zero", n => n)).Revision);
+    }
+
+    [Fact]
     public async Task An_ignored_option_is_logged_once_and_the_call_works_as_released()
     {
         await using var cluster = await KvCluster.StartAsync();

@@ -32,6 +32,12 @@ public static class LockCalls
         (await client.TryAcquireLockAsync(name, Timeout.InfiniteTimeSpan, options, cancellationToken)
             .ConfigureAwait(false))!;
 
+    /// <inheritdoc cref="AcquireLockAsync(IKeyValueClient, string, LockOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<LockLease> AcquireLockAsync(
+        this IKeyValueClient client, string name, CancellationToken cancellationToken) =>
+        client.AcquireLockAsync(name, options: null, cancellationToken);
+
     /// <summary>Takes the lock if it is free and has no waiters.</summary>
     /// <returns>The lease, which is renewed until it is disposed; null if the lock is held or has waiters.</returns>
     /// <exception cref="KeyValueException">The store did not answer: the caller does not hold the lock.</exception>
@@ -40,6 +46,12 @@ public static class LockCalls
         this IKeyValueClient client, string name, LockOptions? options = null,
         CancellationToken cancellationToken = default) =>
         client.TryAcquireLockAsync(name, TimeSpan.Zero, options, cancellationToken);
+
+    /// <inheritdoc cref="TryAcquireLockAsync(IKeyValueClient, string, LockOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<LockLease?> TryAcquireLockAsync(
+        this IKeyValueClient client, string name, CancellationToken cancellationToken) =>
+        client.TryAcquireLockAsync(name, options: null, cancellationToken);
 
     /// <summary>Waits for the lock for a limited time, in order of arrival.</summary>
     /// <param name="wait">
@@ -58,6 +70,12 @@ public static class LockCalls
                 nameof(wait), wait, "The wait must be 0 or more, or Timeout.InfiniteTimeSpan.");
         return new LockWaiter(client, new(name), LockOptions.Checked(options)).AcquireAsync(wait, cancellationToken);
     }
+
+    /// <inheritdoc cref="TryAcquireLockAsync(IKeyValueClient, string, TimeSpan, LockOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<LockLease?> TryAcquireLockAsync(
+        this IKeyValueClient client, string name, TimeSpan wait, CancellationToken cancellationToken) =>
+        client.TryAcquireLockAsync(name, wait, options: null, cancellationToken);
 
     /// <summary>
     /// Waits to become the leader, then runs the work. If leadership is lost, cancels the work, waits for it to end,
@@ -101,6 +119,13 @@ public static class LockCalls
             }
         }
     }
+
+    /// <summary>Runs the work while this process is the leader, with the default <see cref="LockOptions"/>.</summary>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task RunWhileLeaderAsync(
+        this IKeyValueClient client, string name, Func<LockLease, CancellationToken, Task> work,
+        CancellationToken cancellationToken) =>
+        client.RunWhileLeaderAsync(name, work, options: null, cancellationToken);
 
     /// <summary>Reads the leader of an election, or the holder of a lock, linearizably.</summary>
     /// <returns>Null if nobody leads or holds it.</returns>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
@@ -130,18 +131,52 @@ public sealed class LockLease : IAsyncDisposable
         throw new LockLostException(Name);
     }
 
-    /// <summary>Stores a value as JSON, only while this lease holds the lock.</summary>
+    /// <summary>
+    /// Stores a value as JSON, only while this lease holds the lock. Like every set, it removes the key's expiry unless
+    /// it is given a time to live.
+    /// </summary>
     /// <returns>The new revision of the key.</returns>
     /// <inheritdoc cref="TransactAsync" path="/exception"/>
     public Task<long> SetAsync<T>(string key, T value, CancellationToken cancellationToken = default) =>
         SetAsync(key, value, TypedCalls.InfoOf<T>(_client), cancellationToken);
 
     /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
+    public Task<long> SetAsync<T>(
+        string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, type, options: null, cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public Task<long> SetAsync<T>(
+        string key, T value, long ifRevision, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
+    /// <param name="ifRevision">The revision that the key must have, or else the condition fails.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public Task<long> SetAsync<T>(
+        string key, T value, JsonTypeInfo<T> type, long ifRevision, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, type, WriteOptions.IfRevision(ifRevision), cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
+    /// <param name="options">The options of the write. Name the type: a bare new() means a token.</param>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
+    public Task<long> SetAsync<T>(
+        string key, T value, WriteOptions? options, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, TypedCalls.InfoOf<T>(_client), options, cancellationToken);
+
+    /// <inheritdoc cref="SetAsync{T}(string, T, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public async Task<long> SetAsync<T>(
-        string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
+        string key, T value, JsonTypeInfo<T> type, WriteOptions? options,
+        CancellationToken cancellationToken = default)
     {
-        var set = new BatchOperation.Set(key, TypedCalls.Encode(key, value, type));
-        var result = await TransactAsync(new Transaction().Then(set), cancellationToken).ConfigureAwait(false);
+        var given = options.Checked();
+        var set = new BatchOperation.Set(
+            key, TypedCalls.Encode(key, value, type), given with { IdempotencyKey = null, Deadline = null });
+        var transaction = new Transaction { IdempotencyKey = given.IdempotencyKey, Deadline = given.Deadline };
+        var result = await TransactAsync(transaction.Then(set), cancellationToken).ConfigureAwait(false);
         return ((BatchResult.Written)result.Results[0]).Result.OrThrow(key).Revision;
     }
 
