@@ -57,7 +57,7 @@ internal sealed partial class ConnectionWait(IServiceProvider services, ILogger<
             if (cause is AuthenticationException || IsRefusedByDatabase(cause))
                 ExceptionDispatchInfo.Throw(cause);
         if (Gateways is { } gateways
-            && await WrongPorts.DescribeAsync(gateways.Given, Time, cancellationToken).ConfigureAwait(false) is { } why)
+            && await WrongPorts.DescribeAsync(gateways.Given, cancellationToken).ConfigureAwait(false) is { } why)
             throw new InvalidOperationException($"No address is an Orleans gateway: {why}. {Advice}");
         if (Gateways is null && (_warnedAt is not { } last || Time.GetElapsedTime(last) >= WarningPeriod))
         {

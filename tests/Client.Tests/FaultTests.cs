@@ -133,7 +133,7 @@ public sealed class FaultTests
             "increment" => client.TryIncrementAsync("k"),
             _ => client.TryTouchAsync("k", null),
         });
-        Assert.IsType<WriteResult.Unknown>(result);
+        Assert.Contains("check that it is the HTTP port", Assert.IsType<WriteResult.Unknown>(result).Reason);
         Assert.Equal(1, node.Requests);
     }
 

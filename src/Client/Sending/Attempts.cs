@@ -38,6 +38,9 @@ internal sealed class Attempts : IDisposable
     /// <summary>When the last TLS connection to each host and port was established.</summary>
     private readonly ConcurrentDictionary<string, long> _securedAt = new();
 
+    /// <summary>Null with a handler of the user, which may reach the nodes only through a proxy.</summary>
+    private PortCheck? _ports;
+
     /// <param name="handler">Null: a handler of its own, disposed with this object.</param>
     /// <param name="access">Null: no credentials. Its certificates are used only without a handler.</param>
     /// <exception cref="IOException">The file of the CA cannot be used.</exception>
@@ -112,9 +115,25 @@ internal sealed class Attempts : IDisposable
     /// Sends a request, and returns the response as soon as its headers arrive. The time limit does not cover the body.
     /// </summary>
     /// <exception cref="HttpRequestException">There was no answer.</exception>
-    public Task<HttpResponseMessage> OpenAsync(
-        Server server, KvRequest request, CancellationToken cancellation) =>
-        _http.SendAsync(ToMessage(server, request), cancellation);
+    public async Task<HttpResponseMessage> OpenAsync(
+        Server server, KvRequest request, CancellationToken cancellation)
+    {
+        var message = ToMessage(server, request);
+        try
+        {
+            var response = await _http.SendAsync(message, cancellation).ConfigureAwait(false);
+            _ports?.NoteAnswer(server);
+            return response;
+        }
+        catch (HttpRequestException e) when (_ports is not null)
+        {
+            var failure = FailureOf(e, message.RequestUri!, isRedirected: false);
+            if (await _ports.ExplainAsync(server, failure, cancellation).ConfigureAwait(false)
+                is { Cause: FailureCause.ForeignServer } wrong)
+                throw new HttpRequestException(wrong.Failure);
+            throw;
+        }
+    }
 
     /// <summary>Sends the request once, and returns either the reply or the failure.</summary>
     private async Task<(KvReply? Reply, Attempt<KvReply>? Failure)> SendAsync(
@@ -138,6 +157,7 @@ internal sealed class Attempts : IDisposable
                 return (null, unresolved);
             }
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
+            _ports?.NoteAnswer(server);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);
             // A changed method means that the handler followed a redirect, which turns a POST into a GET.
             return (message.Method == request.Method ? reply : reply with { Location = message.RequestUri }, null);
@@ -145,11 +165,14 @@ internal sealed class Attempts : IDisposable
         catch (Exception e) when (IsFailure(e))
         {
             if (cancellation.IsCancellationRequested) throw Canceled(e, cancellation);
-            return (null, timeout.IsCancellationRequested
-                ? new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s")
-                : linked.IsCancellationRequested
-                ? new Attempt<KvReply>.Lost(GivenUp)
-                : FailureOf(e, address!, isRedirected: message.RequestUri != address));
+            if (timeout.IsCancellationRequested)
+                return (null, new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s"));
+            if (linked.IsCancellationRequested) return (null, new Attempt<KvReply>.Lost(GivenUp));
+            var failure = FailureOf(e, address!, isRedirected: message.RequestUri != address);
+            if (_ports is not null)
+                failure = await _ports.ExplainAsync(server, failure, linked.Token).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            return (null, failure);
         }
     }
 
@@ -260,6 +283,12 @@ internal sealed class Attempts : IDisposable
         // A lookup ends before the handler's limit does, so that its failure names DNS.
         var dialer = new Dialer(ConnectTimeout) { Names = access.Names, MaxLookup = ConnectTimeout / 2 };
         var tls = access.CaFile is { } file ? new ClientTls(file, access, dialer) : null;
+        _ports = new(access.Names, address =>
+        {
+            var options = tls?.OptionsFor(address) ?? new();
+            options.TargetHost = address.IdnHost;
+            return options;
+        });
         return new()
         {
             UseProxy = false,

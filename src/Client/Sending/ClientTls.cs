@@ -64,7 +64,7 @@ internal sealed class ClientTls(string caFile, Access access, Dialer dialer)
         }
     }
 
-    private SslClientAuthenticationOptions OptionsFor(Uri node)
+    public SslClientAuthenticationOptions OptionsFor(Uri node)
     {
         var authorities = _authorities.Reload(access.Warn);
         return new()

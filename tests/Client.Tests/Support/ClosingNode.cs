@@ -48,6 +48,7 @@ internal sealed class ClosingNode : IAsyncDisposable
             var read = await connection.ReceiveAsync(buffer);
             if (read == 0) return;
             text += Encoding.ASCII.GetString(buffer, 0, read);
+            if (!text.Contains(" HTTP/", StringComparison.Ordinal)) return; // the client's check of the port
         }
         Interlocked.Increment(ref _requests);
         connection.Shutdown(SocketShutdown.Both);

@@ -6,7 +6,7 @@ using OrleansKv.Client;
 
 namespace OrleansKv.Processes;
 
-/// <summary>An Orleans client that is given another port of a node says so.</summary>
+/// <summary>A client that is given another port of a node says so.</summary>
 [Tier(2)]
 public sealed class WrongGatewayTests(CommandLine kv) : IClassFixture<CommandLine>
 {
@@ -43,6 +43,25 @@ public sealed class WrongGatewayTests(CommandLine kv) : IClassFixture<CommandLin
         await host.StartAsync().Soon();
         Assert.Null(await host.Services.GetRequiredService<IKeyValueClient>().GetStringAsync("absent"));
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData("gateway", "an Orleans gateway"), InlineData("silo", "an Orleans gateway or silo port")]
+    [InlineData("redis", "a Redis port")]
+    public async Task An_HTTP_client_names_the_port_and_knows_that_nothing_was_written(string port, string what)
+    {
+        using var connected = Client(Address("gateway"));
+        await connected.StartAsync().Soon(); // the silo starts after the HTTP port
+        await connected.StopAsync();
+        using var store = new HttpKeyValueClient(
+            new() { Nodes = { Address(port) }, Retry = { RefusedPatience = default } });
+        var expected = $"{Address(port)} is {what}";
+        var write = await Assert.ThrowsAsync<ChangeNotAppliedException>(() => store.SetAsync("k", 1));
+        Assert.Contains(expected, write.Message);
+        var read = await Assert.ThrowsAsync<StoreUnavailableException>(() => store.GetAsync<int>("k"));
+        Assert.Contains(expected, read.Message);
+        var watch = await store.WatchAsync("k", new() { ReportConnection = true }).FirstAsync().AsTask().Soon();
+        Assert.Contains(expected, Assert.IsType<StoreEvent.Disconnected>(watch).Reason);
     }
 
     private string Address(string port) =>
