@@ -8,40 +8,44 @@ namespace OrleansKv.Client;
 /// </remarks>
 internal sealed class ClientSection(IConfiguration section)
 {
-    private const string Gateways = nameof(Gateways);
+    private const string Gateways = ConnectionSettings.Gateways;
     private const string Retry = nameof(OrleansKvOptions.Retry);
 
-    private readonly IConfigurationSection _gateways = section.GetSection(Gateways);
+    private static readonly string[] Names =
+        [Gateways, ConnectionSettings.ConnectionString, ConnectionSettings.ConnectionName, Retry];
 
     /// <summary>
-    /// Whether the section listed gateways when AddOrleansKv was called, which decides the services it adds.
+    /// Whether the section said where the gateways are when AddOrleansKv was called, which decides the services it
+    /// adds.
     /// </summary>
-    public bool HasGateways { get; } = section.GetSection(Gateways).Exists();
+    public bool HasGateways { get; } = ConnectionSettings.AreIn(section, Gateways);
 
-    /// <exception cref="InvalidOperationException">The gateways are not a list of addresses.</exception>
-    public GatewayAddresses ReadGateways()
+    /// <param name="ofHost">The host's configuration, for named connection strings; may be null.</param>
+    /// <exception cref="InvalidOperationException">The gateways are missing, malformed or in conflict.</exception>
+    public GatewayAddresses ReadGateways(IConfiguration? ofHost)
     {
-        var advice = $"Set '{_gateways.Path}' to a list of host:port, such as [\"127.0.0.1:3300\"].";
-        // Reject a single string, which a list from another configuration source would silently override.
-        if (!string.IsNullOrEmpty(_gateways.Value)) throw new InvalidOperationException(advice);
+        var settings = ConnectionSettings.Read(section, Gateways, ofHost);
         try
         {
-            return GatewayAddresses.Parse([.. _gateways.GetChildren().Select(address => address.Value ?? "")]);
+            return GatewayAddresses.Parse(settings.Addresses);
         }
         catch (ArgumentException e)
         {
-            throw new InvalidOperationException($"{OptionChecks.Plain(e)} {advice}", e);
+            var path = settings.PathOfAddresses ?? section.GetSection(Gateways).Path;
+            throw new InvalidOperationException(
+                $"{OptionChecks.Plain(e)} Set '{path}' to a list of host:port, such as \"a:3300,b:3300\".", e);
         }
     }
 
     /// <exception cref="InvalidOperationException">A name is unknown, or a value has the wrong type.</exception>
     public void Apply(OrleansKvOptions options)
     {
-        OptionNames.Check(section, [Gateways, Retry]);
+        OptionNames.Check(section, Names);
         OptionNames.Check(section.GetSection(Retry), OptionNames.OfRetries);
-        if (!HasGateways && _gateways.Exists())
+        if (!HasGateways && Names.Except([Retry]).Select(section.GetSection).FirstOrDefault(key => key.Exists())
+            is { } late)
             throw new InvalidOperationException(
-                $"'{_gateways.Path}' was added after the call of AddOrleansKv. Give it a default in appsettings.json, "
+                $"'{late.Path}' was added after the call of AddOrleansKv. Give it a default in appsettings.json, "
                 + "or set it earlier: with WebApplicationFactory, by UseSetting.");
         section.GetSection(Retry).Bind(options.Retry);
     }

@@ -79,8 +79,9 @@ public static class OrleansKvServices
     /// <param name="services">The program's services.</param>
     /// <param name="cluster">Says how to find the nodes, unless the section does; may also add TLS.</param>
     /// <param name="section">
-    /// A configuration section with an optional "Gateways" list, and the properties of <see cref="RetryPolicy"/> under
-    /// "Retry". Any other name makes the host fail at startup.
+    /// A configuration section with the properties of <see cref="RetryPolicy"/> under "Retry", and optionally
+    /// "Gateways" (a list or a string with commas), "ConnectionString" or "ConnectionName". Any other name makes the
+    /// host fail at startup.
     /// </param>
     public static IServiceCollection AddOrleansKv(
         this IServiceCollection services, Action<IClientBuilder> cluster, IConfiguration section)
@@ -92,12 +93,13 @@ public static class OrleansKvServices
 
         void UseConfigured(IClientBuilder client)
         {
-            client.Services.AddSingleton<IGatewayListProvider>(_ => settings.ReadGateways());
+            client.Services.AddSingleton<IGatewayListProvider>(
+                s => settings.ReadGateways(s.GetService<IConfiguration>()));
             var configured = SharedOrleansCheck.Gateways(client.Services);
             cluster(client.WatchGateways().LearnGateways());
             if (SharedOrleansCheck.Gateways(client.Services) != configured)
                 throw new InvalidOperationException(
-                    "Both the code and \"Gateways\" in the configuration say where the nodes are: remove one.");
+                    "Both the code and the configuration section say where the nodes are: remove one.");
         }
     }
 
@@ -149,8 +151,9 @@ public static class OrleansKvServices
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="section">
-    /// A configuration section with an optional "Gateways" list, and the properties of <see cref="RetryPolicy"/> under
-    /// "Retry". Any other name makes the host fail at startup.
+    /// A configuration section with the properties of <see cref="RetryPolicy"/> under "Retry", and optionally
+    /// "Gateways" (a list or a string with commas), "ConnectionString" or "ConnectionName". Any other name makes the
+    /// host fail at startup.
     /// </param>
     public static IServiceCollection AddOrleansKv(this IServiceCollection services, IConfiguration section)
     {

@@ -114,7 +114,7 @@ public sealed class ServiceTests
         Assert.Equal(OptionsOf<OrleansKvCacheOptions>(), OrleansKvCacheOptions.Names.Order());
         Assert.Equal(
             OptionsOf<OrleansKvHttpOptions>().Except([nameof(OrleansKvHttpOptions.Json), "CreateHandler"]),
-            HttpSettings.Names.Order());
+            HttpSettings.Names.Except(["ConnectionString", "ConnectionName"]).Order());
 
         static IEnumerable<string> OptionsOf<T>() => typeof(T).GetProperties().Select(p => p.Name).Order();
     }
@@ -213,7 +213,7 @@ public sealed class ServiceTests
     [Fact]
     public void Gateways_in_a_section_are_a_list_of_addresses_that_the_code_does_not_contradict()
     {
-        foreach (var wrong in new[] { Section(("Gateways", "a:1,b:1")), Section(("Gateways:0", "no port")) })
+        foreach (var wrong in new[] { Section(("Gateways", "a:1,no port")), Section(("Gateways:0", "no port")) })
         {
             using var host = Build(services => services.AddOrleansKv(wrong));
             var e = Assert.Throws<InvalidOperationException>(host.Services.GetService<IGatewayListProvider>);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -26,6 +27,18 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
 #pragma warning disable RS0030 // jitter of retries; tests use the constructor below
         : this(options, (ILogger?)logger, time, Random.Shared)
 #pragma warning restore RS0030
+    {
+    }
+
+    /// <summary>Creates a client from a connection string. It does not connect until the first call.</summary>
+    /// <param name="connectionString">
+    /// The addresses of the nodes and any further settings, as in "https://a:3000,https://b:3000;CaFile=ca.crt".
+    /// </param>
+    /// <param name="logger">The logger, or null to log nothing.</param>
+    /// <exception cref="ArgumentException">The connection string is not valid; the message says why.</exception>
+    [OverloadResolutionPriority(-1)] // new() means options
+    public HttpKeyValueClient(string connectionString, ILogger<HttpKeyValueClient>? logger = null)
+        : this(OptionsOf(connectionString), logger)
     {
     }
 
@@ -161,7 +174,8 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        new HttpWatch(_pool, Key.CheckPrefix(prefix), options.Checked()).RunAsync(cancellationToken);
+        new HttpWatch(_pool, Key.CheckPrefix(prefix), options.Checked()).RunAsync(cancellationToken)
+            .Narrowed(prefix, options);
 
     /// <inheritdoc/>
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default)
@@ -197,6 +211,22 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     }
 
     FolderWalk IFolderClient.NewWalk() => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
+
+    private static OrleansKvHttpOptions OptionsOf(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        var options = new OrleansKvHttpOptions();
+        try
+        {
+            options.Connect(connectionString, "The connection string");
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new ArgumentException(e.Message, nameof(connectionString), e);
+        }
+        new OrleansKvHttpOptionsValidator().ThrowUnlessValid(options, nameof(connectionString));
+        return options;
+    }
 
     private static void CheckMediaType(Value? value)
     {

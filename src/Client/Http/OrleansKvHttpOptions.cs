@@ -99,6 +99,34 @@ public sealed class OrleansKvHttpOptions
     /// <summary>A cluster status that kv saved earlier. Its nodes are tried if no configured address answers.</summary>
     internal ClusterStatus? Recalled { get; init; }
 
+    /// <summary>Whether <see cref="Nodes"/> came from a connection string that was registered in code.</summary>
+    private bool HasConnectionString { get; set; }
+
+    /// <summary>Applies a connection string, whose addresses replace those of any earlier registration.</summary>
+    /// <param name="path">What error messages call the string.</param>
+    /// <exception cref="InvalidOperationException">The string is malformed.</exception>
+    internal void Connect(string connectionString, string path)
+    {
+        var settings = ConnectionSettings.Parse(connectionString, path);
+        HasConnectionString |= settings.Addresses.Length > 0;
+        Apply(settings);
+    }
+
+    /// <summary>
+    /// Applies connection settings. Their addresses are added to those that the code has set, but are never mixed with
+    /// those of a registered connection string, which may name another cluster.
+    /// </summary>
+    internal void Apply(ConnectionSettings settings)
+    {
+        if (HasConnectionString && settings.Addresses.Length > 0) Nodes.Clear();
+        foreach (var node in settings.Addresses) Nodes.Add(node);
+        Token = settings[ConnectionSettings.Token] ?? Token;
+        TokenFile = settings[ConnectionSettings.TokenFile] ?? TokenFile;
+        CaFile = settings[ConnectionSettings.CaFile] ?? CaFile;
+        _learnNodes = settings.Flag(ConnectionSettings.LearnNodes) ?? _learnNodes;
+        PreferOwner = settings.Flag(ConnectionSettings.PreferOwner) ?? PreferOwner;
+    }
+
     // Without reflection, these options resolve no type, and the first typed call says so.
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Fails with a message, as it says.")]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Fails with a message, as it says.")]

@@ -18,15 +18,11 @@ internal sealed class EmbeddedClientSection : IProviderBuilder<IClientBuilder>
     public const string Type = "OrleansKvEmbedded";
 
     /// <summary>
-    /// Reads a list from the configuration: a comma-separated string if there is one, otherwise the section's children.
-    /// Empty entries are kept.
+    /// Reads a list of nodes, given as an array or as a string with commas. Empty entries are kept, because a node's
+    /// position is its name.
     /// </summary>
-    public static IEnumerable<string> Entries(IConfigurationSection list) => (list.Value switch
-    {
-        null => list.GetChildren().Select(entry => entry.Value ?? ""),
-        "" => [],
-        var text => text.Split(','),
-    }).Select(entry => entry.Trim());
+    public static IEnumerable<string> Entries(IConfigurationSection list) =>
+        Setting.ReadList(list, isPositional: true)?.Value.Split(',') ?? [];
 
     /// <summary>Builds the HTTP client options for a process that has no replica.</summary>
     /// <param name="addresses">The addresses of the HTTP API, as "host:port".</param>

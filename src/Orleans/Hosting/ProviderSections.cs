@@ -23,8 +23,8 @@ internal static class ProviderSections
 
     private static readonly string[] Names =
     [
-        "ProviderType", "Nodes", "Token", "CaFile", "Retry", "ConnectionString", "ConnectionName", "ServiceKey",
-        "LearnNodes", "PreferOwner", "TokenFile",
+        "ProviderType", ConnectionSettings.Nodes, ConnectionSettings.ConnectionString,
+        ConnectionSettings.ConnectionName, ConnectionSettings.ServiceKey, .. ConnectionSettings.HttpOptions, "Retry",
     ];
 
     /// <summary>Binds the connection settings that all providers share, and rejects unknown names.</summary>
@@ -37,76 +37,36 @@ internal static class ProviderSections
             OptionNames.Check(section, [.. Names, .. more]);
             OptionNames.Check(section.GetSection("Retry"), OptionNames.OfRetries);
             Connect(options, section, provider);
-            var (http, nodes) = (options.Http, section.GetSection("Nodes"));
-            foreach (var node in nodes.Value is { Length: > 0 } list ? Split(list, ',') : nodes.Get<string[]>() ?? [])
-                http.Nodes.Add(node);
-            (http.Token, http.CaFile) = (section["Token"] ?? http.Token, section["CaFile"] ?? http.CaFile);
-            http.TokenFile = section["TokenFile"] ?? http.TokenFile;
-            section.GetSection("Retry").Bind(http.Retry);
-            if (section.GetValue<bool?>("LearnNodes") is { } learns) http.LearnNodes = learns;
-            http.PreferOwner = section.GetValue("PreferOwner", http.PreferOwner);
+            section.GetSection("Retry").Bind(options.Http.Retry);
         });
 
     /// <summary>
-    /// Applies ConnectionString, ServiceKey or ConnectionName. ServiceKey may name a keyed client or a connection
-    /// string, because Aspire uses it for the latter.
+    /// Applies the connection settings. ServiceKey may name a keyed client or a connection string, because Aspire uses
+    /// it for the latter.
     /// </summary>
     private static void Connect(
         OrleansKvProviderOptions options, IConfigurationSection section, IServiceProvider services)
     {
-        if (section["ConnectionString"] is { Length: > 0 } text)
-            Parse(text, options.Http, $"{section.Path}:ConnectionString");
-        else if (section["ServiceKey"] is { Length: > 0 } key
-            && ProviderStore.OptionsOfClient(services, key) is { } http)
-            (options.Http, http.Application) = (http, null);
-        else if ((section["ConnectionName"] ?? section["ServiceKey"]) is { Length: > 0 } name)
-            Parse(
-                services.GetService<IConfiguration>()?.GetConnectionString(name)
-                ?? throw new OrleansConfigurationException(
-                    $"{section.Path} refers to '{name}': set ConnectionStrings:{name}, or register a client with "
-                    + "AddKeyedOrleansKvHttp and name it in ServiceKey."),
-                options.Http, $"ConnectionStrings:{name}");
-    }
-
-    /// <summary>
-    /// Parses a connection string such as "a:3000,b:3000;Token=...;CaFile=...". Errors do not quote the string, since
-    /// it may contain a token.
-    /// </summary>
-    private static void Parse(string connectionString, OrleansKvHttpOptions http, string path)
-    {
-        foreach (var part in Split(connectionString, ';'))
+        var keyed = section[ConnectionSettings.ServiceKey] is { Length: > 0 } key
+            ? ProviderStore.OptionsOfClient(services, key)
+            : null;
+        try
         {
-            var pair = part.Split('=', 2, StringSplitOptions.TrimEntries);
-            switch (pair.Length == 1 ? "NODES" : pair[0].ToUpperInvariant())
+            var settings = ConnectionSettings.Read(
+                section, ConnectionSettings.Nodes, services.GetService<IConfiguration>(), keyed?.Nodes);
+            if (settings.UsesKeyedClient)
             {
-                case "NODES":
-                    foreach (var node in Split(pair[^1], ',')) http.Nodes.Add(node);
-                    break;
-                case "TOKEN":
-                    http.Token = pair[1];
-                    break;
-                case "TOKENFILE":
-                    http.TokenFile = pair[1];
-                    break;
-                case "CAFILE":
-                    http.CaFile = pair[1];
-                    break;
-                case "LEARNNODES" when bool.TryParse(pair[1], out var learns):
-                    http.LearnNodes = learns;
-                    break;
-                case "PREFEROWNER" when bool.TryParse(pair[1], out var prefers):
-                    http.PreferOwner = prefers;
-                    break;
-                default:
-                    throw new OrleansConfigurationException(
-                        $"{path} has an unknown setting. Write it as \"a:3000,b:3000;Token=...;CaFile=...\"; "
-                        + "LearnNodes and PreferOwner are true or false.");
+                options.Http = keyed!;
+                options.Http.Application = null;
+                options.Http.Nodes.Clear(); // the settings have them, unless a later source names others
             }
+            options.Http.Apply(settings);
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new OrleansConfigurationException(e.Message, e);
         }
     }
-
-    private static string[] Split(string list, char separator) =>
-        list.Split(separator, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }
 
 internal sealed class ClusteringSection : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>

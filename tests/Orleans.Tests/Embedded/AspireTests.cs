@@ -42,6 +42,24 @@ public sealed class AspireTests : IDisposable
         Assert.True(Directory.Exists(_folder["kv-data"]));
     }
 
+    [Fact]
+    public async Task A_service_that_references_the_store_gets_a_client()
+    {
+        var builder = AppHost();
+        var web = builder.AddExecutable("web", "dotnet", ".")
+            .WithReference(builder.AddOrleansKv("kv", FreePorts.Next()));
+        await using var app = builder.Build();
+        var model = app.Services.GetRequiredService<DistributedApplicationModel>();
+        await builder.Eventing.PublishAsync(new BeforeStartEvent(app.Services, model)).Soon();
+
+        var service = Host.CreateEmptyApplicationBuilder(new());
+        foreach (var (name, value) in await EnvironmentAsync(builder, web.Resource))
+            service.Configuration[name.Replace("__", ":")] = value;
+        service.AddOrleansKvClient("kv");
+        using var host = service.Build();
+        Assert.Equal(1, await host.Services.GetRequiredService<IKeyValueClient>().IncrementAsync("visits"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -54,6 +54,20 @@ public sealed class SectionTests : IDisposable
         Assert.Equal((null, true), (options.Self, options.Insecure));
     }
 
+    [Theory]
+    [InlineData("Nodes=a:1,b:1", "Nodes:0=x:1", "x:1")]
+    [InlineData("Nodes:1=b:1", "Nodes:0=x:1", "x:1,b:1")]
+    public void A_later_list_replaces_a_string_but_keeps_the_positions_of_a_list(
+        string earlier, string later, string nodes)
+    {
+        var builder = Builder();
+        foreach (var setting in new[] { earlier, later })
+            builder.Configuration.AddCommandLine([$"Orleans:Clustering:{setting}"]);
+        using var silo = builder.UseOrleans().Build();
+        Assert.Equal(
+            nodes.Split(','), silo.Services.GetRequiredService<IOptions<OrleansKvEmbeddedOptions>>().Value.Nodes);
+    }
+
     [Theory, Tier(2)]
     [InlineData("DataDirectory", "data", "'Orleans:Clustering:DataDirectory'")]
     [InlineData("HttpPort", "http", "Orleans:Clustering:HttpPort")]

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -66,6 +67,29 @@ public sealed class OptionTests(StoreCluster cluster) : ProviderTest(cluster)
         Assert.Equal(("x==", "/ca.crt", 3), (http.Token, http.CaFile, http.Retry.Deadline.Seconds));
         Assert.Equal(
             Cluster.Addresses, host.Services.GetRequiredService<IOptions<OrleansKvReminderOptions>>().Value.Nodes);
+    }
+
+    [Theory]
+    [InlineData("Nodes:0=file:1", "Nodes=later:1", "later:1")]
+    [InlineData("Nodes=file:1", "Nodes:0=later:1", "later:1")]
+    [InlineData("Nodes:0=file:1", "ConnectionString=later:1", "later:1")]
+    [InlineData("ConnectionString=file:1", "ConnectionName=kv", "named:1")]
+    [InlineData("ServiceKey=keyed", "Nodes=later:1", "later:1")]
+    [InlineData("Nodes=file:1", "ServiceKey=keyed", "keyed:1")]
+    [InlineData("Nodes=file:1", "ServiceKey=kv", "named:1")]
+    public void The_later_source_says_where_the_store_is(string earlier, string later, string node)
+    {
+        var host = Build(builder =>
+        {
+            builder.Configuration["Orleans:Clustering:ProviderType"] = "OrleansKv";
+            builder.Configuration["ConnectionStrings:kv"] = "named:1";
+            builder.Configuration["ConnectionStrings:keyed"] = "keyed:1";
+            foreach (var setting in new[] { earlier, later })
+                builder.Configuration.AddCommandLine([$"Orleans:Clustering:{setting}"]);
+            builder.AddKeyedOrleansKvClient("keyed");
+            builder.UseOrleans();
+        });
+        Assert.Equal([node], host.Services.GetRequiredService<IOptions<OrleansKvClusteringOptions>>().Value.Nodes);
     }
 
     [Fact]

@@ -1,0 +1,95 @@
+using System.Reflection;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.Metrics;
+using OrleansKv.Client;
+
+namespace Microsoft.Extensions.Hosting;
+
+/// <summary>Registers the client as the client integrations of Aspire do. It works without Aspire too.</summary>
+public static class OrleansKvClientHosting
+{
+    /// <summary>
+    /// Adds the client over HTTP as <see cref="IKeyValueClient"/>, for a named connection string. It also adds a health
+    /// check, and turns on the client's spans and metrics if the program uses OpenTelemetry.
+    /// </summary>
+    /// <param name="connectionName">
+    /// The name in the configuration section "ConnectionStrings"; with Aspire, the name of the resource. If that string
+    /// is missing and <paramref name="configure"/> adds no nodes, the host fails at startup.
+    /// </param>
+    /// <param name="configure">Sets further options, after the connection string has been applied.</param>
+    public static IHostApplicationBuilder AddOrleansKvClient(
+        this IHostApplicationBuilder builder, string connectionName, Action<OrleansKvHttpOptions>? configure = null) =>
+        builder.Add(connectionName, key: null, configure);
+
+    /// <summary>
+    /// Like <see cref="AddOrleansKvClient"/>, but adds a client that is injected by [FromKeyedServices(name)].
+    /// </summary>
+    /// <param name="name">The service key, and the name of the connection string.</param>
+    /// <param name="configure">Sets further options, after the connection string has been applied.</param>
+    public static IHostApplicationBuilder AddKeyedOrleansKvClient(
+        this IHostApplicationBuilder builder, string name, Action<OrleansKvHttpOptions>? configure = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return builder.Add(name, key: name, configure);
+    }
+
+    private static IHostApplicationBuilder Add(
+        this IHostApplicationBuilder builder, string connectionName, string? key,
+        Action<OrleansKvHttpOptions>? configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(connectionName);
+        var (services, configuration) = (builder.Services, builder.Configuration);
+        var (name, path) = (key ?? Options.Options.DefaultName, $"ConnectionStrings:{connectionName}");
+        // The string is read late, because a test's host adds its configuration after the registration.
+        services.AddOptions<OrleansKvHttpOptions>(name)
+            .Configure(options =>
+            {
+                if (configuration.GetConnectionString(connectionName) is { } text) options.Connect(text, path);
+                configure?.Invoke(options);
+            })
+            .PostConfigure(options =>
+            {
+                if (options.Nodes.Count == 0)
+                    throw new InvalidOperationException(
+                        $"The OrleansKv client has no nodes: set {path} to their addresses, such as "
+                        + "\"127.0.0.1:3000,127.0.0.1:3001\". With Aspire, add WithReference to this project.");
+            });
+        services.AddHttpClientOfStore(name);
+        // Resolving the client validates its options, unless a test has replaced it and needs no connection string.
+        services.AddOptions<StartupCheck>(name)
+            .Configure<IServiceProvider>((_, provider) => provider.GetRequiredKeyedService<IKeyValueClient>(key))
+            .ValidateOnStart();
+
+        var check = new HealthCheckName(key is null ? "orleanskv-client" : $"orleanskv-client-{key}");
+        if (builder.Properties.TryAdd(check, true)) services.AddHealthChecks().AddOrleansKv(check.Name, key);
+        builder.Metrics.EnableMetrics(OrleansKvDiagnostics.MeterName);
+        AddTracing(services);
+        return builder;
+    }
+
+    /// <summary>
+    /// Subscribes OpenTelemetry to the client's spans, if the program has that library. It is called by reflection,
+    /// because a package reference would force its version on every user of the client.
+    /// </summary>
+    private static void AddTracing(IServiceCollection services)
+    {
+        var tracing = Type.GetType("OpenTelemetry.Trace.TracerProviderBuilder, OpenTelemetry.Api");
+        var extensions = Type.GetType(
+            "OpenTelemetry.Trace.OpenTelemetryDependencyInjectionTracingServiceCollectionExtensions, "
+            + "OpenTelemetry.Api.ProviderBuilderExtensions");
+        if (tracing?.GetMethod("AddSource", [typeof(string[])]) is not { } addSource || extensions is null) return;
+        Action<object> subscribe = each => addSource.Invoke(each, [new[] { OrleansKvDiagnostics.ActivitySourceName }]);
+        extensions.GetMethods(BindingFlags.Public | BindingFlags.Static)
+            .FirstOrDefault(method => method.Name == "ConfigureOpenTelemetryTracerProvider"
+                && method.GetParameters() is [_, var callback] && callback.ParameterType.IsInstanceOfType(subscribe))
+            ?.Invoke(null, [services, subscribe]);
+    }
+
+    /// <summary>Empty options, whose validation runs when the host starts.</summary>
+    private sealed class StartupCheck;
+
+    /// <summary>Marks a health check as registered, because the host rejects two with the same name.</summary>
+    private sealed record HealthCheckName(string Name);
+}
