@@ -29,7 +29,7 @@ public sealed class RunningShop : WebApplicationFactory<Program>, IAsyncLifetime
 
     protected override void ConfigureWebHost(IWebHostBuilder builder)
     {
-        foreach (var (i, gateway) in Store.Gateways.Index()) builder.UseSetting($"OrleansKv:Gateways:{i}", gateway);
+        builder.UseSetting("OrleansKv:ConnectionString", Store.ConnectionString);
         builder.UseSetting("SiloPort", $"{_ports.AllocateConsecutivePortPairs(1).Item1}");
         builder.UseSetting("Logging:LogLevel:Default", "None");
     }

@@ -12,7 +12,8 @@ namespace OrleansKv.Embedded;
 /// A client that calls the node in this process directly, for the keys of one application. The node proposes a change
 /// itself or forwards it to the key's owner (rule R110). Retries work as in the other clients.
 /// </summary>
-internal sealed class LocalClient(ILocalEngine node, string application, ILogger log, TimeProvider time, Random random)
+internal sealed class LocalClient(
+    ILocalEngine node, string? application, ILogger log, TimeProvider time, Random random)
     : IChangeClient, IHasReplica
 {
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
@@ -87,6 +88,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         var prepared = PreparedOperation.Of(operations);
         OptionChecks.CheckDeadline(deadline, nameof(deadline));
         foreach (var operation in prepared) KeyOf(operation.Key.Text, nameof(operations));
+        // Copy the values now: an operation may wait for its turn while the caller reuses its array.
+        prepared = Array.ConvertAll(prepared, operation => operation.Identified(node.Engine.Ids));
         return await ClientBatch.RunAsync(
             this, prepared, deadline ?? Policy.Deadline, time, ChangeAsync, cancellationToken).ConfigureAwait(false);
     }
@@ -149,7 +152,8 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
     public IAsyncEnumerable<StoreEvent> WatchAsync(
         string prefix = "", WatchOptions? options = null, CancellationToken cancellationToken = default) =>
         Detached.EnumerateAsync(
-            EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken), cancellationToken);
+            EventsAsync(Key.CheckPrefix(prefix), options.Checked(), cancellationToken), cancellationToken)
+            .Narrowed(prefix, options);
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(node.Status with { BusyKeys = node.Engine.Sampler.Busiest(_caller.Grant) });
@@ -270,6 +274,7 @@ internal sealed class LocalClient(ILocalEngine node, string application, ILogger
         WatchKind.Delete => new StoreEvent.Deleted($"{e.Key}", e.Revision, e.Token),
         WatchKind.Expire => new StoreEvent.Expired($"{e.Key}", e.Revision, e.Token),
         WatchKind.Gap => new StoreEvent.Gap($"{e.Key}", e.Revision, e.Reason ?? "", e.Token),
+        WatchKind.Clear => new StoreEvent.Cleared(e.Revision, e.Token),
         WatchKind.Resync => new StoreEvent.Resync(e.Reason ?? "", e.Token),
         WatchKind.Synced => new StoreEvent.Synced(e.Token),
         _ => null,

@@ -31,11 +31,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddSingleton(group.Logs).AddSingleton<IHostLifetime, NullLifetime>();
         builder.Services.AddOrleansKv(client => client.UseGateways([.. Gateways]), o => o.Json = json ?? o.Json);
-        builder.Services.AddKeyedOrleansKvHttp(nameof(ClientOverHttp), o =>
-        {
-            foreach (var node in Nodes) o.Nodes.Add(node.Url.Authority);
-            o.Json = json ?? o.Json;
-        });
+        builder.Services.AddKeyedOrleansKvHttp(nameof(ClientOverHttp), ConnectionString, o => o.Json = json ?? o.Json);
         _clients = builder.Build();
     }
 
@@ -53,6 +49,13 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
 
     /// <summary>The addresses for UseGateways in the application, in the order of the nodes.</summary>
     public IReadOnlyList<string> Gateways => [.. _group.Nodes.Select(node => node.Address.Gateway!)];
+
+    /// <summary>
+    /// The connection string for the application. It has the HTTP addresses and the gateways, so it works for both
+    /// clients and for the Orleans providers.
+    /// </summary>
+    public string ConnectionString =>
+        $"{string.Join(',', Nodes.Select(node => node.Url.Authority))};Gateways={string.Join(',', Gateways)}";
 
     /// <summary>A client over Orleans, with the default options.</summary>
     public IKeyValueClient Client => _clients.Services.GetRequiredService<IKeyValueClient>();

@@ -3,23 +3,14 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Client.Tests.Support;
+using OrleansKv.TestingHost;
 
 namespace OrleansKv.Client.Tests;
 
-/// <summary>Every call against a real server.</summary>
-public sealed partial class CallTests : IAsyncLifetime
+/// <summary>The contract of a client: every call, over HTTP and against the store in memory.</summary>
+public abstract partial class CallTests
 {
-    private KvCluster? _cluster;
-
-    private HttpKeyValueClient Client { get; set; } = null!;
-
-    public async Task InitializeAsync()
-    {
-        _cluster = await KvCluster.StartAsync();
-        Client = _cluster.Client();
-    }
-
-    public async Task DisposeAsync() => await _cluster!.DisposeAsync();
+    private protected IKeyValueClient Client { get; set; } = null!;
 
     [Theory]
     [InlineData(3600)]
@@ -184,17 +175,6 @@ public sealed partial class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public void An_operation_of_a_batch_that_a_node_rejects_has_the_reason()
-    {
-        var answer = """{"results":[{"status":403,"type":"urn:orleanskv:forbidden","detail":"not yours"}]}"""u8;
-        var reply = new KvReply(new("A", "http://127.0.0.1:3000"), 200, answer.ToArray(), null, null, null);
-        var results = BatchResults.Of([new(Key.From("a"), null)], new RetryResult<KvReply>.Answered(reply));
-        var refused = Assert.IsType<BatchResult.Refused>(Assert.Single(results)).Reason;
-        Assert.Equal((403, "forbidden"), (refused.Status, refused.Type));
-        Assert.Contains("not yours", refused.Message);
-    }
-
-    [Fact]
     public async Task A_batch_has_at_most_a_thousand_operations()
     {
         var operations = Enumerable.Range(0, 1000).Select(i => new BatchOperation.Increment($"n{i % 500}"));
@@ -223,9 +203,6 @@ public sealed partial class CallTests : IAsyncLifetime
     {
         await Assert.ThrowsAsync<ArgumentException>(() => Client.GetStringAsync(""));
         await Assert.ThrowsAsync<ArgumentException>(() => Client.SetStringAsync(new('k', 1025), "v"));
-        var e = await Assert.ThrowsAsync<RequestRefusedException>(
-            () => Client.TrySetAsync("k", new("{"u8.ToArray(), Value.Json)));
-        Assert.Equal((400, "bad-request"), (e.Status, e.Type));
         await Assert.ThrowsAsync<ArgumentException>(() => Client.GetStringAsync("_/tokens"));
     }
 
@@ -244,4 +221,43 @@ public sealed partial class CallTests : IAsyncLifetime
     [JsonSourceGenerationOptions(System.Text.Json.JsonSerializerDefaults.Web)]
     [JsonSerializable(typeof(Cart))]
     internal sealed partial class Generated : JsonSerializerContext;
+}
+
+public sealed class HttpCallTests : CallTests, IAsyncLifetime
+{
+    private KvCluster? _cluster;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await KvCluster.StartAsync();
+        Client = _cluster.Client();
+    }
+
+    public async Task DisposeAsync() => await _cluster!.DisposeAsync();
+
+    [Fact]
+    public void An_operation_of_a_batch_that_a_node_rejects_has_the_reason()
+    {
+        var answer = """{"results":[{"status":403,"type":"urn:orleanskv:forbidden","detail":"not yours"}]}"""u8;
+        var reply = new KvReply(new("A", "http://127.0.0.1:3000"), 200, answer.ToArray(), null, null, null);
+        var results = BatchResults.Of([new(Key.From("a"), null)], new RetryResult<KvReply>.Answered(reply));
+        var refused = Assert.IsType<BatchResult.Refused>(Assert.Single(results)).Reason;
+        Assert.Equal((403, "forbidden"), (refused.Status, refused.Type));
+        Assert.Contains("not yours", refused.Message);
+    }
+
+    [Fact]
+    public async Task Malformed_JSON_is_rejected()
+    {
+        var e = await Assert.ThrowsAsync<RequestRefusedException>(
+            () => Client.TrySetAsync("k", new("{"u8.ToArray(), Value.Json)));
+        Assert.Equal((400, "bad-request"), (e.Status, e.Type));
+    }
+}
+
+public sealed class InMemoryCallTests : CallTests, IAsyncLifetime
+{
+    public async Task InitializeAsync() => Client = await InMemoryKeyValueClient.StartAsync();
+
+    public async Task DisposeAsync() => await ((IAsyncDisposable)Client).DisposeAsync();
 }

@@ -4,16 +4,13 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using OpenTelemetry;
-using OpenTelemetry.Metrics;
-using OpenTelemetry.Trace;
 using Orleans.Serialization;
 using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
 
 /// <summary>The samples in docs/client.md: each is in this file, word for word, and runs.</summary>
-public sealed class PageTests
+public sealed partial class PageTests
 {
     private static readonly ManualPage Page = ManualPage.Read("docs/client.md");
 
@@ -24,15 +21,13 @@ public sealed class PageTests
     [Fact]
     public void Clients_over_HTTP_and_over_Orleans_are_registered()
     {
-        Start(services =>
-        {
-            services.AddOrleansKvHttp(o =>
-            {
-                o.Nodes.Add("127.0.0.1:3000");
-                o.Nodes.Add("127.0.0.1:3001");
-                o.Nodes.Add("127.0.0.1:3002");
-            });
-        });
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration["ConnectionStrings:kv"] = "127.0.0.1:3000,127.0.0.1:3001,127.0.0.1:3002";
+        builder.AddOrleansKvClient("kv");
+        builder.AddOrleansKvClient("kv", o => o.Json.TypeInfoResolver = ShopJson.Default);
+        using var host = builder.Build();
+        var json = Value.FromJson(new Cart(["tea"]), host.Services.GetRequiredService<IKeyValueClient>().Json);
+        Assert.Equal("""{"items":["tea"]}""", Encoding.UTF8.GetString(json.Bytes.Span));
         Start(services =>
         {
             services.AddOrleansKv(cluster => cluster.UseGateways("127.0.0.1:3300", "127.0.0.1:3301", "127.0.0.1:3302"));
@@ -46,7 +41,6 @@ public sealed class PageTests
         Start(services =>
         {
             services.AddOrleansKvHttp(o => o.Nodes.Add("127.0.0.1:3000"));
-            services.AddOrleansKvHttp(o => o.Json.Converters.Add(new JsonStringEnumConverter()));
             services.AddOrleansKvDistributedCache(o => o.KeyPrefix = "cache/");
             services.Configure<ExceptionSerializationOptions>(o => o.SupportedNamespacePrefixes.Add("OrleansKv"));
         });
@@ -68,6 +62,11 @@ public sealed class PageTests
         await store.UpdateAsync<Cart>("carts/ada", old => new([.. old!.Items, "lid"]),
             new UpdateOptions { Condition = Condition.Exists, KeepExpiry = true });
         Assert.Equal("lid", (await store.GetAsync<Cart>("carts/ada"))!.Items[^1]);
+
+        var stopping = CancellationToken.None;
+        await store.SetStringAsync("owner", "ada", new WriteOptions { Condition = Condition.Absent }, stopping);
+        var settled = await store.FindAsync<Cart>("carts/ada", new ReadOptions { Consistency = Consistency.Settled });
+        Assert.Equal("lid", settled!.Value.Items[^1]);
     }
 
     [Fact]
@@ -95,12 +94,7 @@ public sealed class PageTests
     {
         Start(services =>
         {
-            services.AddOrleansKvHttp(o =>
-            {
-                o.Nodes.Add("https://10.0.0.1:3000");
-                o.CaFile = "/etc/web/ca.crt";                     // without it, the CAs that the system trusts
-                o.TokenFile = "/etc/web/web.token";               // or the token itself in o.Token
-            });
+            services.AddOrleansKvHttp("https://10.0.0.1:3000;CaFile=/etc/web/ca.crt;TokenFile=/etc/web/web.token");
         });
         // This machine has no certificates there; connections with such certificates have tests of their own.
         var e = Assert.ThrowsAny<IOException>(() => Start(services =>
@@ -148,18 +142,6 @@ public sealed class PageTests
         }
     }
 
-    [Fact]
-    public void A_program_observes_its_clients() => Start(services =>
-    {
-        services.AddOrleansKvHttp(o => o.Nodes.Add("127.0.0.1:3000"));
-        using var sdk = OpenTelemetrySdk.Create(telemetry =>
-        {
-            services.AddHealthChecks().AddOrleansKv();      // healthy while a linearizable read is answered within 2 s
-            telemetry.WithTracing(t => t.AddSource(OrleansKvDiagnostics.ActivitySourceName))
-                .WithMetrics(m => m.AddMeter(OrleansKvDiagnostics.MeterName));
-        });
-    });
-
     /// <summary>Builds a host and validates its options, as its start does, without a connection.</summary>
     private static void Start(Action<IServiceCollection> configure, Action<IServiceProvider>? check = null)
     {
@@ -172,6 +154,9 @@ public sealed class PageTests
     }
 
     public sealed record Cart(string[] Items);
+
+    [JsonSerializable(typeof(Cart))]
+    private sealed partial class ShopJson : JsonSerializerContext;
 
     public sealed class Carts([FromKeyedServices("eu")] IKeyValueClient store)
     {

@@ -11,13 +11,14 @@ internal static class Waits
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     /// <param name="missing">Returns what is still awaited, worded to follow "waited for"; null ends the wait.</param>
-    public static async Task UntilAsync(Func<string?> missing)
+    /// <param name="pause">The time between two checks; null: 20 ms.</param>
+    public static async Task UntilAsync(Func<string?> missing, TimeSpan? pause = null)
     {
         var start = Time.GetTimestamp();
         while (missing() is { } what)
         {
             if (Time.GetElapsedTime(start) > Patience) throw Timeout(what);
-            await Task.Delay(Pause, Time);
+            await Task.Delay(pause ?? Pause, Time);
         }
     }
 

@@ -89,6 +89,20 @@ public sealed class OrdinaryHostTests(SiloCluster cluster) : SiloTest(cluster)
         else Assert.Contains(missing, Assert.Single(warnings));
     }
 
+    [Fact]
+    public async Task Both_clients_connect_by_the_connection_string_of_the_test_cluster()
+    {
+        _builder.Configuration["ConnectionStrings:kv"] = Cluster.Store.ConnectionString;
+        _builder.Configuration["OrleansKv:ConnectionName"] = "kv";
+        _builder.Services.AddOrleansKv(_builder.Configuration.GetSection("OrleansKv"));
+        _builder.AddKeyedOrleansKvClient("kv");
+        using var host = _builder.Build();
+        await host.StartAsync().Soon();
+        Assert.Equal(1, await host.Services.GetRequiredService<IKeyValueClient>().IncrementAsync(_key));
+        Assert.Equal(2, await host.Services.GetRequiredKeyedService<IKeyValueClient>("kv").IncrementAsync(_key));
+        await host.StopAsync().Soon();
+    }
+
     /// <summary>The gateway is overridden after the registration, as a test's host does it.</summary>
     private void AddStore()
     {

@@ -1,0 +1,200 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using OrleansKv.TestingHost;
+
+namespace OrleansKv.Client.Tests;
+
+/// <remarks>docs/client.md, What a typed call stores.</remarks>
+public sealed partial class MemberNameTests
+{
+    private static readonly Flag Ada = new(true, 25, "ada");
+
+    private static readonly Everything All = new([Ada], new() { ["Key"] = [Ada], ["key"] = [] }, new Point(1, 2))
+    {
+        Shape = new Circle(3, new Square(4)),
+        Pair = new("a", Ada),
+        Frozen = [Ada],
+        Größe = 5,
+    };
+
+    [Fact]
+    public async Task Every_typed_read_with_a_plain_context_sees_what_the_client_wrote()
+    {
+        await using var store = await InMemoryKeyValueClient.StartAsync();
+        var type = Plain.Default.Flag;
+        await store.SetAsync("k", Ada);
+        await store.PushAsync("queue/", Value.FromJson(Ada));
+        var batch = (BatchResult.Read)(await store.BatchAsync([new BatchOperation.Get("k")]))[0];
+        Flag?[] read =
+        [
+            await store.GetAsync("k", type),
+            (await store.FindAsync("k", type))!.Value,
+            (await store.GetManyAsync(["k"], type))[0]!.Value,
+            (await store.ListAsync("k", type).SingleAsync()).Value,
+            (await store.GetHistoryAsync("k", type)).Revisions[0].Value,
+            ((StoreEvent.Put<Flag>)await store.WatchAsync("k", type, new() { Snapshot = true }).FirstAsync()).Value,
+            await store.UpdateManyAsync(["k"], draft => draft.Get("k", type)),
+            batch.Result.OrThrow()!.Value.ToObject(type),
+            (await store.TakeAsync(new() { Prefix = "queue/" }))!.Value!.ToObject(type),
+        ];
+        Assert.All(read, flag => Assert.Equal(Ada, flag));
+
+        await store.UpdateAsync("k", flag => flag! with { Percent = flag.Percent + 1 }, type);
+        Assert.Equal("""{"On":true,"Percent":26,"User":"ada"}""", await store.GetStringAsync("k"));
+        Assert.Equal(Ada with { Percent = 26 }, await store.GetAsync("k", CamelCase.Default.Flag));
+    }
+
+    [Fact]
+    public void Names_in_any_case_are_read_at_every_depth_with_every_kind_of_contract()
+    {
+        JsonTypeInfo<Everything>[] types =
+        [
+            Plain.Default.Everything, CamelCase.Default.Everything, Info<Everything>(new()),
+            Info<Everything>(new(JsonSerializerDefaults.Web)), Info<Everything>(new(JsonSerializerDefaults.Strict)),
+            (JsonTypeInfo<Everything>)new DefaultJsonTypeInfoResolver()
+                .GetTypeInfo(typeof(Everything), JsonSerializerOptions.Default),
+        ];
+        var random = new Random(1);
+        foreach (var type in types)
+            for (var i = 0; i < 20; i++)
+            {
+                var json = Recased(JsonNode.Parse(JsonSerializer.Serialize(All, type)))!.ToJsonString();
+                Assert.Equal(JsonSerializer.Serialize(All), JsonSerializer.Serialize(Json(json).ToObject(type)));
+            }
+
+        JsonNode? Recased(JsonNode? node) => node switch
+        {
+            JsonObject members => new JsonObject(
+                members.Select(member => KeyValuePair.Create(Name(members, member.Key), Recased(member.Value)))),
+            JsonArray items => new JsonArray([.. items.Select(Recased)]),
+            _ => node?.DeepClone(),
+        };
+
+        string Name(JsonObject members, string name) =>
+            name[0] == '$' || (members.ContainsKey("Key") && members.ContainsKey("key"))
+                ? name
+                : string.Concat(name.Select(c => random.Next(2) == 0 ? char.ToUpperInvariant(c) : c));
+    }
+
+    [Fact]
+    public void A_derived_type_is_read_as_itself_and_through_a_converter()
+    {
+        Assert.Equal(new Square(4), Value.FromJson(new Square(4)).ToObject(Plain.Default.Square));
+        Assert.Equal([new Square(4)], Value.FromJson(new[] { new Square(4) }).ToObject(Info<Square[]>(new()))!);
+        Assert.Equal(Ada, Value.FromJson(new Wrapper(Ada)).ToObject(Info<Wrapper>(new()))!.Flag);
+    }
+
+    [Fact]
+    public void The_items_of_a_collection_with_preserved_references_are_read()
+    {
+        var type = Info<List<Point>>(new() { ReferenceHandler = ReferenceHandler.Preserve });
+        Assert.Equal([new(1, 2)], Json("""{"$id":"1","$values":[{"x":1,"y":2}]}""").ToObject(type)!);
+    }
+
+    [Fact]
+    public void Unknown_missing_and_exactly_matching_members_are_read_as_by_the_serializer()
+    {
+        var type = Plain.Default.Flag;
+        Assert.Equal(new(false, 1, null!), Json("""{"percent":1,"other":{"on":true}}""").ToObject(type));
+        Assert.Equal(1, Json("""{"percent":2,"Percent":1,"PERCENT":3}""").ToObject(type)!.Percent);
+        Assert.Throws<JsonException>(() => Json("""{"other":1}""").ToObject(Info<Flag>(JsonSerializerOptions.Strict)));
+
+        var open = Json("""{"count":1,"raw":{ "a":1, "A":2 },"more":3}""").ToObject(Info<Open>(new()))!;
+        Assert.Equal((1, """{ "a":1, "A":2 }"""), (open.Count, open.Raw.GetRawText()));
+        Assert.Equal(["more"], open.Rest!.Keys);
+    }
+
+    [Fact]
+    public void Members_that_differ_only_by_case_need_their_exact_names()
+    {
+        var type = Info<Twins>(new());
+        var twins = Json("""{"Id":1,"ID":2,"flag":{"percent":3}}""").ToObject(type)!;
+        Assert.Equal((1, 2, 3), (twins.One, twins.Other, twins.Flag!.Percent));
+        var e = Assert.Throws<JsonException>(() => Json("""{"id":1}""").ToObject(type));
+        Assert.Contains("[JsonPropertyName]", e.Message);
+    }
+
+    [Fact]
+    public async Task A_failed_read_of_text_or_bytes_names_the_call_that_reads_them()
+    {
+        await using var store = await InMemoryKeyValueClient.StartAsync();
+        await store.SetStringAsync("text", "hello");
+        await store.SetStringAsync("number", "42");
+        await store.SetBytesAsync("bytes", new byte[] { 255 });
+        await store.SetAsync("json", """{"on":true}""");
+        await FailsAsync<string>("text", "GetStringAsync");
+        await FailsAsync<string>("number", "GetStringAsync");
+        await FailsAsync<byte[]>("bytes", "GetBytesAsync");
+        await FailsAsync<Flag>("json", "GetAsync<string>");
+        Assert.Equal(42, await store.GetAsync<int>("number"));
+
+        async Task FailsAsync<T>(string key, string advice)
+        {
+            Assert.Contains(advice, (await Assert.ThrowsAsync<JsonException>(() => store.GetAsync<T>(key))).Message);
+            Assert.Contains(advice, (await store.ListAsync<T>(key).SingleAsync()).Error);
+        }
+    }
+
+    private static Value Json(string json) => new(Encoding.UTF8.GetBytes(json), Value.Json);
+
+    private static JsonTypeInfo<T> Info<T>(JsonSerializerOptions options)
+    {
+        options.MakeReadOnly(populateMissingResolver: true);
+        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+    }
+
+    internal sealed record Flag(bool On, int Percent, string User);
+
+    internal readonly record struct Point(int X, int Y);
+
+    internal sealed record Everything(List<Flag> Flags, Dictionary<string, Flag[]> ByName, Point? Where)
+    {
+        public required Shape Shape { get; init; }
+
+        public KeyValuePair<string, Flag> Pair { get; set; }
+
+        public ImmutableArray<Flag> Frozen { get; set; }
+
+        public int Größe { get; set; }
+    }
+
+    [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
+    [JsonDerivedType(typeof(Circle), "circle"), JsonDerivedType(typeof(Square), 4)]
+    internal record Shape;
+
+    internal sealed record Circle(int Radius, Shape Inner) : Shape;
+
+    internal sealed record Square(int Side) : Shape;
+
+    private sealed record Twins(
+        [property: JsonPropertyName("Id")] int One, [property: JsonPropertyName("ID")] int Other, Flag? Flag);
+
+    private sealed record Open(int Count, JsonElement Raw)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; set; }
+    }
+
+    [JsonConverter(typeof(WrapperConverter))]
+    private sealed record Wrapper(Flag Flag);
+
+    private sealed class WrapperConverter : JsonConverter<Wrapper>
+    {
+        public override Wrapper Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(JsonSerializer.Deserialize<Flag>(ref reader, options)!);
+
+        public override void Write(Utf8JsonWriter writer, Wrapper value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value.Flag, options);
+    }
+
+    [JsonSerializable(typeof(Everything))]
+    internal sealed partial class Plain : JsonSerializerContext;
+
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+    [JsonSerializable(typeof(Everything))]
+    internal sealed partial class CamelCase : JsonSerializerContext;
+}
