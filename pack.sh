@@ -4,6 +4,7 @@
 # FOLDER: default obj/packages. VERSION: default the one in Directory.Build.props. NuGet caches a package by its
 # version, so name a new one if a program has already used other packages of this version.
 # --clients: only the clients and the providers for Orleans applications, in about a minute instead of ten.
+# To pack only the tool, and only for this machine, see docs/cli.md, Without a clone.
 # --built: packs what the last Release build made, and the tool only for this machine; the tests use it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
