@@ -69,8 +69,12 @@ internal sealed class ConnectionSettings
         var named = name is null ? null
             : isKeyed ? name with { Value = string.Join(',', ofKeyedClient!) }
             : Find(name, Setting.RootOf(section), ofHost);
-        // A name without a connection string does no harm if a later source says where the store is.
-        if (name is not null && named is null && !(text?.Source > name.Source || list?.Source > name.Source))
+
+        // A later source that says where the store is has replaced the name. Its connection string may then be missing,
+        // or come from an even later source for the sake of another client.
+        var isReplaced = text?.Source > name?.Source || list?.Source > name?.Source;
+        if (isReplaced && named is not null) named = named with { Source = name!.Source };
+        if (name is not null && named is null && !isReplaced)
             throw new InvalidOperationException(
                 $"'{name.Path}' refers to '{name.Value}': set ConnectionStrings:{name.Value}"
                 + (name == key ? ", or register a client of that name with AddKeyedOrleansKvHttp." : "."));
@@ -80,6 +84,11 @@ internal sealed class ConnectionSettings
             settings.UsesKeyedClient = isKeyed && connection == named;
             settings.AddConnectionString(connection);
         }
+        if (settings._settings.GetValueOrDefault(addresses) is { } whole && list?.Source > whole.Source
+            && list.SourceOfWhole < whole.Source)
+            throw new InvalidOperationException(
+                $"'{list.Path}' has single entries that cannot be combined with '{whole.Path}': give all addresses "
+                + "in one of them.");
         settings.Add(addresses, list);
         foreach (var option in HttpOptions) settings.Add(option, Read(option));
         return settings;

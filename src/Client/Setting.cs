@@ -12,6 +12,11 @@ namespace OrleansKv.Client;
 /// <param name="Source">The index of the configuration source; a later source has a higher one.</param>
 internal sealed record Setting(string Path, string Value, int Source)
 {
+    /// <summary>
+    /// For a list, the last source that gave all of it; -1 if none did. Later sources replaced single entries.
+    /// </summary>
+    public int SourceOfWhole { get; init; } = -1;
+
     /// <summary>Reads a single value.</summary>
     /// <returns>Null if it is missing or empty, so that an empty variable can undo a setting from a file.</returns>
     /// <exception cref="InvalidOperationException">The key has a list or an object.</exception>
@@ -26,6 +31,7 @@ internal sealed record Setting(string Path, string Value, int Source)
     /// <summary>
     /// Reads a list, which each source may give as an array or as a string with commas. A later string, or a later
     /// array that is numbered from 0 without gaps, replaces the list. Other entries replace those with their index.
+    /// An empty string, as from an unset variable, undoes only an earlier string.
     /// </summary>
     /// <param name="isPositional">
     /// Whether the position of an entry has a meaning. Then empty entries are kept, and a later array never drops the
@@ -36,15 +42,17 @@ internal sealed record Setting(string Path, string Value, int Source)
     public static Setting? ReadList(IConfigurationSection key, bool isPositional = false)
     {
         var entries = new SortedDictionary<string, string>(ConfigurationKeyComparer.Instance);
-        var (last, wasString) = (0, false);
+        var (last, lastWhole, wasString) = (0, -1, false);
         string? rival = null;
         foreach (var (source, layer) in LayersOf(key).Index())
         {
             if (layer is { Value: null, Entries.Count: 0 }) continue;
             var isString = layer.Entries.Count == 0;
+            if (isString && layer.Value == "" && !wasString) continue;
             var given = isString ? Numbered(layer.Value!.Split(',')) : layer.Entries;
             var isWhole = Enumerable.Range(0, given.Count).All(index => given.ContainsKey(NameOf(index)));
             if (isWhole && (isString || wasString || !isPositional)) entries.Clear();
+            if (isWhole) lastWhole = source;
             foreach (var (name, entry) in given) entries[name] = entry;
             if (!isString && layer.Value is { Length: > 0 }) rival = layer.Value;
             else if (isWhole) rival = null;
@@ -55,7 +63,7 @@ internal sealed record Setting(string Path, string Value, int Source)
         if (rival is not null && Normalized(rival, isPositional) != list)
             throw new InvalidOperationException(
                 $"One configuration source has '{key.Path}' both as a string and as a list: remove one.");
-        return list.Length == 0 ? null : new(key.Path, list, last);
+        return list.Length == 0 ? null : new(key.Path, list, last) { SourceOfWhole = lastWhole };
     }
 
     /// <summary>Chooses, among settings with the same meaning, the one from the latest source.</summary>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Messaging;
 
@@ -18,7 +19,10 @@ public sealed class ConnectionSettingsTests
     [InlineData("Kv:Nodes:0=a:1 > Kv:ConnectionString=x:1,y:1", "x:1,y:1")]
     [InlineData("Kv:ConnectionString=a:1 > Kv:Nodes=x:1", "x:1")]
     [InlineData("Kv:ConnectionString=a:1 ConnectionStrings:kv=x:1 > Kv:ConnectionName=kv", "x:1")]
-    [InlineData("Kv:ConnectionName=kv > Kv:Nodes=a:1 > ConnectionStrings:kv=x:1", "x:1")]
+    [InlineData("Kv:ConnectionName=kv > Kv:Nodes=a:1 > ConnectionStrings:kv=x:1", "a:1")]
+    [InlineData("Kv:ConnectionName=kv > Kv:ConnectionString=a:1 > ConnectionStrings:kv=x:1", "a:1")]
+    [InlineData("Kv:ConnectionName=kv Kv:Nodes=a:1 > ConnectionStrings:kv=x:1", "x:1")]
+    [InlineData("Kv:Nodes:0=a:1 > Kv:Nodes=", "a:1")]
     [InlineData("Kv:ConnectionName=missing > Kv:Nodes=x:1", "x:1")]
     [InlineData("Kv:ConnectionString=a:1 Kv:Nodes=b:1 > Kv:Nodes=", "a:1")]
     [InlineData("Kv:Nodes=a:1 Kv:Nodes:0=b:1 > Kv:Nodes=x:1", "x:1")]
@@ -37,6 +41,7 @@ public sealed class ConnectionSettingsTests
     [InlineData("Kv:Nodes=a:1 Kv:ConnectionString=b:1", "'Kv:ConnectionString' and 'Kv:")]
     [InlineData("Kv:ConnectionString=a:1 Kv:ConnectionName=kv ConnectionStrings:kv=b:1", "remove one")]
     [InlineData("Kv:Nodes=a:1 > Kv:ConnectionName=kv", "set ConnectionStrings:kv")]
+    [InlineData("Kv:Nodes=a:1,b:1 > Kv:ConnectionString=x:1,y:1 > Kv:Nodes:1=z:1", "has single entries")]
     [InlineData("Kv:ConnectionString:0=a:1", "must be a single value")]
     [InlineData("Kv:ConnectionString=a:1;Password=secret", "has an unknown setting")]
     public void A_conflict_or_a_mistake_is_an_error_that_quotes_no_value(string sources, string advice)
@@ -97,6 +102,18 @@ public sealed class ConnectionSettingsTests
         var section = Section("Kv:Nodes=a:1");
         Assert.Equal(["x:1"], Options(services => services.AddOrleansKvHttp(section).AddOrleansKvHttp("x:1")).Nodes);
         Assert.Equal(["a:1"], Options(services => services.AddOrleansKvHttp("x:1").AddOrleansKvHttp(section)).Nodes);
+    }
+
+    [Fact]
+    public void Nodes_in_code_are_not_added_to_those_of_a_named_connection_string()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddConfiguration(Root("ConnectionStrings:kv=x:1"));
+        builder.AddOrleansKvClient("kv", options => options.Nodes.Add("a:1"));
+        using var services = builder.Services.BuildServiceProvider();
+        var options = services.GetRequiredService<IOptions<OrleansKvHttpOptions>>();
+        var refused = Assert.Throws<InvalidOperationException>(() => options.Value);
+        Assert.Contains("only if Nodes is empty", refused.Message);
     }
 
     [Theory]

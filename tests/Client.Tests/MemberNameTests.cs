@@ -109,6 +109,14 @@ public sealed partial class MemberNameTests
     }
 
     [Fact]
+    public void A_converter_elsewhere_in_the_value_does_not_mix_up_names_that_differ_by_case()
+    {
+        var type = Info<Mixed>(new());
+        Assert.Equal(5, Json("""{"Count":5,"count":1,"Wrapped":{"On":true}}""").ToObject(type)!.Count);
+        Assert.Equal(2, Json("""{"Node":{"a":1,"A":2},"Wrapped":{"On":true}}""").ToObject(type)!.Node!.Count);
+    }
+
+    [Fact]
     public void Members_that_differ_only_by_case_need_their_exact_names()
     {
         var type = Info<Twins>(new());
@@ -178,6 +186,8 @@ public sealed partial class MemberNameTests
         [JsonExtensionData]
         public Dictionary<string, JsonElement>? Rest { get; set; }
     }
+
+    private sealed record Mixed(int Count, JsonObject? Node, Wrapper Wrapped);
 
     [JsonConverter(typeof(WrapperConverter))]
     private sealed record Wrapper(Flag Flag);

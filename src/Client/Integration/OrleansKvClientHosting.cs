@@ -47,7 +47,14 @@ public static class OrleansKvClientHosting
             .Configure(options =>
             {
                 if (configuration.GetConnectionString(connectionName) is { } text) options.Connect(text, path);
+                string[] ofString = [.. options.Nodes];
                 configure?.Invoke(options);
+
+                // Nodes that were meant as a fallback would make the client fail over between two clusters.
+                if (options.Nodes.Intersect(ofString).Any() && options.Nodes.Except(ofString).Any())
+                    throw new InvalidOperationException(
+                        $"The options of the OrleansKv client add nodes to those of {path}. Add a fallback only if "
+                        + "Nodes is empty, or clear Nodes first.");
             })
             .PostConfigure(options =>
             {

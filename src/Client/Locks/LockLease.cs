@@ -107,7 +107,7 @@ public sealed class LockLease : IAsyncDisposable
     /// <param name="transaction">
     /// The transaction. The lock's key counts toward its key limit, and its Else branch may only read.
     /// </param>
-    /// <exception cref="LockLostException">The lock was lost or released; nothing was written.</exception>
+    /// <exception cref="LockLostException">The lock was lost or released; this call wrote nothing.</exception>
     /// <exception cref="KeyValueException">As for <see cref="TransactionCalls.TransactAsync"/>.</exception>
     public async Task<TransactionResult> TransactAsync(
         Transaction transaction, CancellationToken cancellationToken = default)

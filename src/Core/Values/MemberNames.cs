@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv;
@@ -29,6 +30,9 @@ internal sealed class MemberNames
     /// <summary>Whether part of the JSON is read by a custom converter, whose member names are unknown.</summary>
     private bool _hasConverter;
 
+    /// <summary>Whether ignoring case everywhere would mix up names: in a JsonNode, or twins in one object.</summary>
+    private bool _needsCase;
+
     private MemberNames(ReadOnlyMemory<byte> json) => _json = json;
 
     /// <exception cref="JsonException">The bytes are not JSON of this type.</exception>
@@ -42,7 +46,8 @@ internal sealed class MemberNames
         using (var document = JsonDocument.Parse(json, DocumentOptions(type.Options)))
             names.Visit(document.RootElement, type);
         // A converter usually passes its options back to the serializer for the objects inside it.
-        if (names._hasConverter && !ignoresCase) type = CaseInsensitive.GetValue(type, IgnoringCase);
+        if (names._hasConverter && !names._needsCase && !ignoresCase)
+            type = CaseInsensitive.GetValue(type, IgnoringCase);
         return JsonSerializer.Deserialize(names.Finish(), type);
     }
 
@@ -147,6 +152,7 @@ internal sealed class MemberNames
     private void Visit(JsonElement json, JsonTypeInfo type)
     {
         if (!IsContainer(json)) return;
+        _needsCase |= type.Type.IsAssignableTo(typeof(JsonNode));
         if (type.Kind == JsonTypeInfoKind.None && type.Converter.GetType().Assembly != typeof(JsonSerializer).Assembly)
             _hasConverter = true;
         else if (Nullable.GetUnderlyingType(type.Type) is { } underlying)
@@ -172,6 +178,9 @@ internal sealed class MemberNames
                 Visit(property.Value, type);
             else if (type.Kind == JsonTypeInfoKind.Object && MemberOf(name, json, type) is { } member)
                 VisitMember(property, member);
+            else if (type.Kind == JsonTypeInfoKind.Object)
+                _needsCase |= MembersOf(type).Contains(name)
+                    || type.Properties.Any(other => other.IsExtensionData && other.PropertyType == typeof(JsonObject));
         }
     }
 
