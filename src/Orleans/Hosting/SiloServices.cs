@@ -47,6 +47,7 @@ internal static class SiloServices
         services.AddSingleton(new Storage(store));
         if (services.Any(service => service.ServiceType == typeof(FormerStarts))) return;
         services.AddSingleton<FormerStarts>().AddSingleton<StateClaims>();
+        services.AddSingleton<IConfigurationValidator, OrleansStates>();
         services.AddParticipant<LossReports>().AddParticipant<EarlierLosses>();
         services.AddSingleton<IHostedService>(s => s.GetRequiredService<LossReports>());
         services.AddSingleton<SiloLifecycleSubject, ProviderLifecycle>();

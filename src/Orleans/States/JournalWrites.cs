@@ -27,11 +27,27 @@ internal sealed class JournalWrites(string clusterId)
 
     private string LastMark => $"{_ownPrefix}{_writes}";
 
-    /// <summary>Whether a type is a journal. It goes by name, so that applications need not have its package.</summary>
-    public static bool IsJournal(Type state) =>
-        state.IsGenericType && state.GetGenericTypeDefinition().FullName
-            is "Orleans.EventSourcing.LogStorage.LogStateWithMetaData`1"
-            or "Orleans.EventSourcing.StateStorage.GrainStateWithMetaData`1";
+    /// <summary>
+    /// Tries out whether a journal type has the members that this class uses, and keeps marks when its bit is flipped.
+    /// </summary>
+    /// <param name="journal">The generic type definition.</param>
+    public static bool CanMark(Type journal)
+    {
+        try
+        {
+            var sample = Activator.CreateInstance(journal.MakeGenericType(typeof(object)))!;
+            var writes = new JournalWrites("sample");
+            writes.Call(sample, "FlipBit");
+            writes.Mark(sample);
+            var wasSet = writes._writtenBit == true;
+            writes.Call(sample, "FlipBit");
+            return wasSet && !writes.Call(sample, "GetBit") && ReadVector(sample).SequenceEqual([writes.LastMark]);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return false; // reflection has a different exception for each kind of change
+        }
+    }
 
     /// <summary>Marks a journal that is about to be written, replacing this activation's earlier mark.</summary>
     public void Mark(object journal)

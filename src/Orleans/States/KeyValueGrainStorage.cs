@@ -62,7 +62,8 @@ internal sealed class KeyValueGrainStorage(
     public Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var settles = (NeedsNewRevision(typeof(T)) || IsPubSub(typeof(T))) && Caller?.GrainContext?.GrainId == grainId;
+        var settles = (NeedsNewRevision(typeof(T)) || OrleansStates.IsPubSub(typeof(T)))
+            && Caller?.GrainContext?.GrainId == grainId;
         return ReadAsync(stateName, grainId, grainState, settles, cancellationToken);
     }
 
@@ -76,7 +77,7 @@ internal sealed class KeyValueGrainStorage(
         try
         {
             if (Claims is not null) await Claims.ClaimAsync(store, row.Key, stateName, grainId, cancellationToken);
-            if (settles && IsPubSub(typeof(T))) await store.SettleAsync(row.Key, cancellationToken);
+            if (settles && OrleansStates.IsPubSub(typeof(T))) await store.SettleAsync(row.Key, cancellationToken);
             var stored = await FindAsync<T>(row, cancellationToken);
             var etag = stored?.ETag;
             if (settles && NeedsNewRevision(typeof(T)))
@@ -110,19 +111,13 @@ internal sealed class KeyValueGrainStorage(
     /// Whether Orleans takes a load of this type as proof that a write which it does not show has failed. A transaction
     /// manager then reports an abort, and a journal reuses the bit by which it recognizes its next write.
     /// </summary>
-    private static bool NeedsNewRevision(Type state) => JournalWrites.IsJournal(state)
+    private static bool NeedsNewRevision(Type state) => OrleansStates.IsJournal(state)
         || (state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>));
-
-    /// <summary>
-    /// Whether a type holds the subscriptions of a stream. Their grain skips a change that its state already shows, so
-    /// no conflict would reveal a failed write that lands later.
-    /// </summary>
-    private static bool IsPubSub(Type state) => state.FullName == "Orleans.Streams.PubSubGrainState";
 
     /// <returns>Null unless the state is a journal, and its own grain is calling.</returns>
     private JournalWrites? JournalOf<T>(GrainId grain)
     {
-        if (!JournalWrites.IsJournal(typeof(T)) || Caller?.GrainContext is not { } caller || caller.GrainId != grain)
+        if (!OrleansStates.IsJournal(typeof(T)) || Caller?.GrainContext is not { } caller || caller.GrainId != grain)
             return null;
         return _journals.GetValue(
             caller, context => new(context.ActivationServices.GetRequiredService<ILocalSiloDetails>().ClusterId));
@@ -189,11 +184,11 @@ internal sealed class KeyValueGrainStorage(
     private async Task ChangeAsync<T>(Row row, IGrainState<T> state, bool isClear, CancellationToken cancellation)
     {
         var journal = JournalOf<T>(row.Grain);
-        if (!isClear) journal?.Mark(state.State!);
         Exception? failure = null;
         var isLast = store.Stop.BeginWrite();
         try
         {
+            if (!isClear) journal?.Mark(state.State!);
             if (Claims is not null) await Claims.ClaimAsync(store, row.Key, row.Name, row.Grain, cancellation);
             await (isClear ? ClearAsync(row, state, cancellation) : WriteAsync(row, state, cancellation));
             if (isClear) journal?.Forget();
