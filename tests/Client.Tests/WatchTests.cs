@@ -160,30 +160,24 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Empty(token);
     }
 
-    [Fact]
-    public async Task An_interrupted_snapshot_restarts_and_says_so()
+    /// <summary>If it started over, a slow watcher might never finish.</summary>
+    [Theory, InlineData(""), InlineData("event: resync\nid: t4\ndata: {\"reason\":\"fell behind\"}\n\n")]
+    public async Task An_interrupted_snapshot_continues_after_its_last_event(string resync)
     {
-        _a.Then(Put("k", 5, "t5"));
+        _a.Then(resync + Put("k", 5, "t5"));
         _b.ThenSilence(Put("l", 5, "t6") + "event: synced\nid: t7\ndata: {}\n\n");
-        var events = await TakeAsync(4, new() { Snapshot = true });
-        Assert.IsType<StoreEvent.Resync>(events[1]);
-        Assert.Equal("l", ((StoreEvent.Put)events[2]).Key);
-        Assert.Empty(Assert.Single(_b.Asked).LastEventId);
+        var events = await TakeAsync(resync == "" ? 3 : 4, new() { Snapshot = resync == "" });
+        Assert.Equal(["t5", "t6", "t7"], events.TakeLast(3).Select(e => e.Token));
+        Assert.Equal("t5", Assert.Single(_b.Asked).LastEventId);
     }
 
-    [Theory]
-    [InlineData("", true)]
-    [InlineData("event: synced\nid: t6\ndata: {}\n\n", false)]
-    public async Task A_snapshot_that_a_node_began_by_itself_restarts_unless_it_was_complete(string end, bool restarts)
+    [Fact]
+    public async Task A_snapshot_that_breaks_before_its_first_event_is_requested_again()
     {
-        _a.Then("event: resync\nid: t4\ndata: {\"reason\":\"fell behind\"}\n\n" + Put("k", 5, "t5") + end);
-        _b.ThenSilence(Put("l", 6, "t7"));
-        var events = await TakeAsync(4);
-        Assert.Equal(new StoreEvent.Resync("fell behind", "t4"), events[0]);
-        Assert.Equal(restarts, events[2] is StoreEvent.Resync);
-        var (query, token) = Assert.Single(_b.Asked);
-        Assert.Equal(restarts, query.Contains("snapshot=true", StringComparison.Ordinal));
-        Assert.Equal(restarts ? "" : "t6", token);
+        _a.Then("");
+        _b.ThenSilence(Put("k", 5, "t5"));
+        await TakeAsync(1, new() { Snapshot = true });
+        Assert.Contains("snapshot=true", Assert.Single(_b.Asked).Query);
     }
 
     [Fact]

@@ -77,7 +77,7 @@ internal sealed class WatchOperation(Terminal terminal, StoreClient client, bool
                 (_everOpened, _reportedLoss, _last) = (true, false, server);
                 _reasons.Clear();
                 break;
-            case WatchStep.Restarted { TokenRejected: true }:
+            case WatchStep.Restarted:
                 _printer.Note(
                     "the watch cannot resume from its last position, and starts over: everything that exists follows");
                 break;

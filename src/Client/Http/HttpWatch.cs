@@ -35,8 +35,8 @@ internal sealed class HttpWatch(NodePool pool, string prefix, WatchOptions optio
                 return options.History && parsed is not null
                     ? parsed with { Time = HistoryJson.TimeOf(e.Data, "time") }
                     : parsed;
-            case WatchStep.Restarted(var reason, var rejected):
-                if (rejected) pool.Logger.WatchRestarts(prefix, reason);
+            case WatchStep.Restarted(var reason):
+                pool.Logger.WatchRestarts(prefix, reason);
                 return new StoreEvent.Resync(reason, null);
             case WatchStep.Lost(var server, var reason, var wasOpen):
                 if (wasOpen) pool.Logger.WatchBroke(prefix, server.Name, reason);

@@ -17,11 +17,8 @@ internal abstract record WatchStep
     /// <param name="Token">The token with which a watch resumes after this event.</param>
     public sealed record Event(string Kind, JsonElement Data, string? Token) : WatchStep;
 
-    /// <summary>The watch restarts with a full snapshot, because changes may have been missed.</summary>
-    /// <param name="TokenRejected">
-    /// True if the server rejected the resume token; false if a snapshot was interrupted.
-    /// </param>
-    public sealed record Restarted(string Reason, bool TokenRejected) : WatchStep;
+    /// <summary>The watch restarts with a full snapshot, because the server has rejected its resume token.</summary>
+    public sealed record Restarted(string Reason) : WatchStep;
 
     /// <summary>The connection failed or broke; another server is tried next.</summary>
     /// <param name="WasOpen">The server had accepted the watch.</param>
@@ -64,13 +61,16 @@ internal sealed class WatchLoop(
     private readonly Dictionary<string, (long At, TimeSpan Pause)> _refusals = [];
     private readonly DeliveredRevisions? _revisions = options.History ? new() : null;
     private string? _token = options.ResumeAfter;
-    private bool _snapshot = options is { Snapshot: true, ResumeAfter: null };
-    private bool _delivered;
+
+    /// <summary>
+    /// Whether a watch without a token begins with a snapshot. A token continues an interrupted snapshot by itself.
+    /// </summary>
+    private bool _snapshot = options.Snapshot;
     private int _failures;
 
     private string Address =>
         $"/_/watch?prefix={Uri.EscapeDataString(prefix)}&values={(options.Values ? "true" : "false")}"
-        + (_snapshot ? "&snapshot=true" : "") + (options.History ? "&history=true" : "")
+        + (_snapshot && _token is null ? "&snapshot=true" : "") + (options.History ? "&history=true" : "")
         + (options.SkipRenewals ? "&skipRenewals=true" : "");
 
     public async IAsyncEnumerable<WatchStep> RunAsync(
@@ -78,7 +78,6 @@ internal sealed class WatchLoop(
     {
         while (true)
         {
-            if (RestartSnapshot() is { } restart) yield return restart;
             var server = route?.Choose(current()) ?? current();
             if (IsWithinRetryAfter(server))
             {
@@ -184,9 +183,9 @@ internal sealed class WatchLoop(
             return new WatchStep.Lost(server, ForeignAnswer.Describe(reply), WasOpen: false);
         if (reply.Status == 410)
         {
-            (_token, _snapshot, _delivered) = (null, true, false);
+            (_token, _snapshot) = (null, true);
             _revisions?.Clear();
-            return new WatchStep.Restarted($"{reply}", TokenRejected: true);
+            return new WatchStep.Restarted($"{reply}");
         }
         return reply.Status is >= 400 and < 500 and not 429
             ? new WatchStep.Rejected(reply)
@@ -244,9 +243,7 @@ internal sealed class WatchLoop(
     {
         // An event of an unknown, newer type still moves the position.
         _token = TokenOf(item);
-        (_failures, _delivered) = (0, true);
-        if (item.EventType == "resync") _snapshot = true;
-        if (item.EventType == "synced") _snapshot = false;
+        _failures = 0;
     }
 
     /// <summary>
@@ -255,20 +252,6 @@ internal sealed class WatchLoop(
     private void NoteHeartbeat(SseParser<byte[]> parser)
     {
         if (parser.LastEventId.Length > 0) _token = parser.LastEventId;
-    }
-
-    /// <summary>
-    /// Starts an interrupted snapshot over, and returns a step that says so if part of it was delivered. A resumed
-    /// snapshot would miss the deletion of keys that it had already delivered.
-    /// </summary>
-    private WatchStep.Restarted? RestartSnapshot()
-    {
-        if (!_snapshot) return null;
-        _token = null;
-        if (!_delivered) return null;
-        _delivered = false;
-        _revisions?.Clear();
-        return new("The connection broke before the snapshot was complete.", TokenRejected: false);
     }
 
     private string ReasonOf(Exception e) => e.GetBaseException() switch
