@@ -40,7 +40,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
         var isShared = options.GetClient is null;
         var application = ProviderKeys.Application(Named(_ids.ServiceId, nameof(_ids.ServiceId), isShared));
         if (options.GetClient is { } get) _client = new(() => get(services, application));
-        else _client = new(_own = Connect(options.Http, application, services));
+        else _client = new(_own = Connect(options, application, services));
     }
 
     /// <summary>The underlying client. Its exceptions are not translated, so the caller must handle them.</summary>
@@ -265,8 +265,9 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
     public static string NewId() => Guid.NewGuid().ToString("N");
 #pragma warning restore RS0030
 
-    private HttpKeyValueClient Connect(OrleansKvHttpOptions given, string application, IServiceProvider services)
+    private HttpKeyValueClient Connect(OrleansKvProviderOptions options, string application, IServiceProvider services)
     {
+        var given = options.Http;
         if ((given.Application ?? application) != application)
             throw new OrleansConfigurationException(
                 $"{_provider} uses the application '{application}', after its service id: remove Http.Application.");
@@ -274,6 +275,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             ?? throw new OrleansConfigurationException(
                 $"{_provider} has no nodes: add them to Nodes in its options, or call services.AddOrleansKvHttp.");
         http.Application = application;
+        if (options is not OrleansKvClusteringOptions) http.WhileBusy = ProviderDeadline.WhileBusy(services, http.Retry);
         try
         {
             return new(http, services.GetService<ILogger<HttpKeyValueClient>>());

@@ -27,6 +27,9 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
 
     public bool HasBegun => _hasBegun;
 
+    /// <summary>Whether the shutdown deadline has passed.</summary>
+    public bool IsOutOfTime => HasBegun && _timeout.IsCancellationRequested;
+
     /// <summary>
     /// Whether grains are about to write their last states, so that a stopping node must wait. The host may first stop
     /// other services, such as a web server, for as long as they take.
@@ -117,7 +120,7 @@ internal sealed class SiloStop(Deactivations? deactivations = null, IHostApplica
         }
 
         bool MayRepeat() => HasBegun
-            ? !_timeout.IsCancellationRequested && !IsStoreGone
+            ? !IsOutOfTime && !IsStoreGone
             : since is { } began && deactivations!.HasTimeLeft(began);
     }
 

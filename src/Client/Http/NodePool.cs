@@ -55,6 +55,7 @@ internal sealed class NodePool : IDisposable
             new(options.Retry, time, random)
             {
                 Transport = Transport,
+                WhileBusy = options.WhileBusy,
                 Answered = NoteAnswer,
                 Failed = NoteFailure,
                 Found = () => _found.Task,

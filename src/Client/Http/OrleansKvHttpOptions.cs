@@ -99,6 +99,9 @@ public sealed class OrleansKvHttpOptions
     /// <summary>A cluster status that kv saved earlier. Its nodes are tried if no configured address answers.</summary>
     internal ClusterStatus? Recalled { get; init; }
 
+    /// <summary>The longer deadline for a busy store. Set by the Orleans providers.</summary>
+    internal Retrying.BusyDeadline? WhileBusy { get; set; }
+
     /// <summary>Whether <see cref="Nodes"/> came from a connection string that was registered in code.</summary>
     private bool HasConnectionString { get; set; }
 

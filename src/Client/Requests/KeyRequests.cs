@@ -15,7 +15,7 @@ internal static class KeyRequests
         if (raw) path = KeyAddress.With(path, "raw");
         if (consistency == Consistency.Local) path = KeyAddress.With(path, "consistency=local");
         if (consistency == Consistency.Settled) path = KeyAddress.With(path, "consistency=settled");
-        return new(HttpMethod.Get, path) { IsRaw = raw, IsUrgent = UrgentKeys.IsUrgent(key.Text) };
+        return new(HttpMethod.Get, path) { IsRaw = raw, IsUrgent = UrgentKeys.IsUrgent(key.Text), IsForOneKey = true };
     }
 
     public static KvRequest Change(PreparedOperation prepared)
@@ -43,6 +43,7 @@ internal static class KeyRequests
             IdempotencyKey = prepared.ChooseIdempotencyKey(),
             RepeatedAs = Operation.OfChange(change.Condition),
             IsUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent),
+            IsForOneKey = true,
         };
     }
 

@@ -72,11 +72,17 @@ internal enum FailureCause
     /// <summary>Nothing listens at the address.</summary>
     ConnectionRefused,
 
+    /// <summary>No connection was established in time. The node may be gone, or either side may be busy.</summary>
+    ConnectTimeout,
+
     /// <summary>The node answered that it cannot serve.</summary>
     NotServing,
 
     /// <summary>The node answered that it has too much work. It has not failed.</summary>
     Overloaded,
+
+    /// <summary>The node is in this process, which has lately been too busy to run its timers.</summary>
+    Stalled,
 
     /// <summary>Something answered that is not a node.</summary>
     ForeignServer,
@@ -122,8 +128,11 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
     /// <summary>Whether the operation must not wait behind ordinary calls (<see cref="UrgentKeys"/>).</summary>
     public bool IsUrgent { get; init; }
 
+    /// <summary>Whether the operation reads or changes a single key, unlike a listing or a transaction.</summary>
+    public bool IsForOneKey { get; init; }
+
     public static Operation Get(string key, TimeSpan? deadline) =>
-        new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key) };
+        new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key), IsForOneKey = true };
 
     /// <summary>Describes a change of one key that has an idempotency key.</summary>
     public static Operation Change(string name, string key, Change change, TimeSpan? deadline) =>
@@ -131,6 +140,7 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
         {
             Bytes = change.Value?.Bytes.Length ?? 0,
             IsUrgent = UrgentKeys.IsUrgent(key, creates: change.Condition.Kind == ConditionKind.Absent),
+            IsForOneKey = true,
         };
 
     /// <summary>Returns how safely a change with this condition and an idempotency key can be retried.</summary>

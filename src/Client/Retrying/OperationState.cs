@@ -1,25 +1,37 @@
 namespace OrleansKv.Client.Retrying;
 
 /// <summary>What is known about one operation between its attempts.</summary>
-internal sealed class OperationState<TReply>(Operation operation, RetryPolicy policy, long start)
+/// <param name="busyLimit">See <see cref="BusyDeadline.Limit"/>; null if the operation has no such deadline.</param>
+internal sealed class OperationState<TReply>(
+    Operation operation, RetryPolicy policy, long start, TimeSpan? busyLimit = null)
 {
     private string? _lost;
     private int _losses;
     private bool _hasLostGateway;
     private bool _metForeignServer;
+    private bool _metConnectTimeout;
+
+    /// <summary>Whether no attempt has reached a node so far.</summary>
+    private bool _isUnreached = true;
 
     public long Start { get; } = start;
 
     /// <inheritdoc cref="Operation.Bytes"/>
     public long Bytes => operation.Bytes;
 
-    public TimeSpan Deadline { get; } = operation.Deadline ?? policy.Deadline;
+    public TimeSpan Deadline { get; } = busyLimit ?? operation.Deadline ?? policy.Deadline;
+
+    /// <summary>Whether <see cref="Deadline"/> is a <see cref="BusyDeadline"/>, which an outage cuts short.</summary>
+    public bool WaitsWhileBusy => busyLimit is not null;
 
     /// <summary>Whether at least one attempt has ended.</summary>
     public bool IsBegun { get; private set; }
 
-    /// <summary>Whether no attempt has reached a node so far.</summary>
-    public bool OnlyRefused { get; private set; } = true;
+    /// <summary>
+    /// Whether every attempt so far was turned away, as at a wrong address. A connection that times out is no such
+    /// sign: the first TLS handshake of a busy process can take that long.
+    /// </summary>
+    public bool OnlyRefused => _isUnreached && !_metConnectTimeout;
 
     /// <summary>Whether this is a change whose outcome stays unknown unless a retry is answered.</summary>
     public bool IsInDoubt => _lost is not null;
@@ -47,7 +59,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
     /// <summary>Records that the operation waited for its turn at a target, and was not sent there.</summary>
     public void NoteUnsent(string target, string reason)
     {
-        OnlyRefused = false;
+        _isUnreached = false;
         Reasons.TryAdd(target, reason);
     }
 
@@ -77,17 +89,18 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
                 return Check(answered);
             case Attempt<TReply>.Refused refused:
                 // A lookup that is still running is no sign of a wrong address, so it gets the whole deadline.
-                OnlyRefused &= refused.Cause != FailureCause.SlowDns;
+                _isUnreached &= refused.Cause != FailureCause.SlowDns;
+                _metConnectTimeout |= refused.Cause == FailureCause.ConnectTimeout;
                 Reasons[target] = refused.Reason;
                 return null;
             case Attempt<TReply>.Busy busy:
-                OnlyRefused = false;
+                _isUnreached = false;
                 if (busy.Cause == FailureCause.Overloaded) Overloads++;
                 Reasons[target] = busy.Reason;
                 WaitFor(busy.RetryAfter);
                 return null;
             case Attempt<TReply>.Lost lost:
-                OnlyRefused &= isForeign;
+                _isUnreached &= isForeign;
                 WaitFor(lost.RetryAfter);
                 return NoteLoss(target, lost, isCut);
             default:
@@ -99,7 +112,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
         ? new RetryResult<TReply>.Unknown(_lost)
         : new RetryResult<TReply>.Unavailable(
             string.Join("; ", Reasons.Select(r => NodeMessage.WithName(r.Key, r.Value.TrimEnd('.')))),
-            OnlyRefused && !_metForeignServer, outOfTime);
+            _isUnreached && !_metForeignServer, outOfTime);
 
     private void WaitFor(TimeSpan? pause)
     {
@@ -124,7 +137,7 @@ internal sealed class OperationState<TReply>(Operation operation, RetryPolicy po
         if (!isCut || !Reasons.ContainsKey(target)) Reasons[target] = lost.Reason;
         if (!operation.IsChange) return null;
         _lost = NodeMessage.WithName(target, lost.Reason);
-        if (!lost.IsOfGateway || !_hasLostGateway) _losses++;
+        if (lost.Cause != FailureCause.Stalled && !(lost.IsOfGateway && _hasLostGateway)) _losses++;
         _hasLostGateway |= lost.IsOfGateway;
         return MayRepeat() ? null : new(_lost);
     }

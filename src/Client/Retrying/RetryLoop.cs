@@ -17,6 +17,9 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     /// </summary>
     private const int PersistentOverloads = 3;
 
+    /// <summary>The value of <see cref="_failingSince"/> while the store answers.</summary>
+    private const long NotFailing = long.MaxValue;
+
     private const string Unsent = "the call was not sent, because too many other calls of this client were waiting";
 
     /// <summary>
@@ -28,13 +31,19 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     private readonly SuspectedTargets<TTarget> _suspected = new(time);
 
     /// <summary>
-    /// Each target has its own windows, so that one that hangs cannot hold up the calls to others. Renewals are apart
-    /// from urgent reads, of which an application may send a flood by asking for a leader.
+    /// Each target has a window for each kind of call. A node that hangs cannot hold up the calls to others, and a get
+    /// does not wait behind transactions on a contended key, or a put behind slow listings.
     /// </summary>
-    private readonly ConcurrentDictionary<(TTarget Target, bool IsUrgent, bool Renews), SendWindow> _windows = new();
+    private readonly ConcurrentDictionary<WindowKey, SendWindow> _windows = new();
 
-    /// <summary>The most attempts in flight at one target. Over HTTP, each needs a connection.</summary>
+    /// <summary>The timestamp since which all attempts have failed, for other reasons than overload.</summary>
+    private long _failingSince = NotFailing;
+
+    /// <summary>The most attempts in flight in one window. Over HTTP, each needs a connection.</summary>
     public int MaxInFlight { get; init; } = 256;
+
+    /// <summary>Applies to the calls that are not urgent and have no deadline of their own; null for none.</summary>
+    public BusyDeadline? WhileBusy { get; init; }
 
     /// <summary>The transport's name in spans and metrics, "http" or "orleans"; null turns telemetry off.</summary>
     public string? Transport { get; init; }
@@ -99,7 +108,8 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
     {
-        var run = new OperationState<TReply>(operation, policy, time.GetTimestamp());
+        var busyLimit = operation is { Deadline: null, IsUrgent: false } ? WhileBusy?.Limit : null;
+        var run = new OperationState<TReply>(operation, policy, time.GetTimestamp(), busyLimit);
         for (var round = 0; ; round++)
         {
             var isOverloaded = false;
@@ -130,6 +140,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     // A node that was only overloaded has not failed, so the client stays there.
                     Note(operation, run.Overloads > 0 ? [target] : targets, target, end, window);
+                    if (WhileBusy is not null && !operation.IsUrgent) NoteOutage(end, began);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -138,7 +149,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                 finally
                 {
                     var isPassedOver = end?.Failure is not null && targets.Min(HealthOf) < HealthOf(target);
-                    window.Leave(places, end, time.GetElapsedTime(began), run.Deadline, isPassedOver);
+                    window.Leave(places, end, time.GetElapsedTime(began), HorizonOf(operation), isPassedOver);
                 }
                 if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
                 run.NoteDuration(name, time.GetElapsedTime(began));
@@ -166,25 +177,58 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         var places = await window.WaitAsync(run.Bytes, LeftOf(run), reserve, run.IsInDoubt, cancellation)
             .ConfigureAwait(false);
 
-        // A busy process may resume the call long after it got its turn.
+        // A busy process may resume the call long after it got its turn, and an outage may have begun or ended.
         var left = LeftOf(run);
-        var isInTime = places > 0 && left >= reserve && !cancellation.IsCancellationRequested;
+        var isInTime = left >= reserve && !cancellation.IsCancellationRequested;
 
         // The turn may have come only because the attempts ahead have failed.
         var health = HealthOf(target);
         var hasFailed = health > healthBefore && targets.Min(HealthOf) < health;
-        if (isInTime && !hasFailed) return (places, left);
+        if (places > 0 && isInTime && !hasFailed) return (places, left);
         if (places > 0) window.Return(places);
         cancellation.ThrowIfCancellationRequested();
         run.NoteUnsent(target.ToString()!, window.LastFailure is { } why ? $"{Unsent} ({why.TrimEnd('.')})" : Unsent);
         return (0, isInTime ? left : TimeSpan.Zero);
     }
 
-    private TimeSpan LeftOf<TReply>(OperationState<TReply> run) => run.Deadline - time.GetElapsedTime(run.Start);
+    /// <summary>The time until an operation's deadline, as far as it is known now.</summary>
+    private TimeSpan LeftOf<TReply>(OperationState<TReply> run)
+    {
+        var left = run.Deadline - time.GetElapsedTime(run.Start);
+        if (!run.WaitsWhileBusy) return left;
+        var since = WhileBusy!.IsRevoked() ? run.Start : Math.Max(run.Start, Volatile.Read(ref _failingSince));
+        if (since == NotFailing) return left;
+        var inOutage = policy.Deadline - time.GetElapsedTime(since);
+        return inOutage < left ? inOutage : left;
+    }
+
+    /// <summary>
+    /// The time against which the window measures an attempt. A long deadline must not let the window grow until the
+    /// attempts time out.
+    /// </summary>
+    private TimeSpan HorizonOf(Operation operation) =>
+        TimeSpan.FromTicks(Math.Min((operation.Deadline ?? policy.Deadline).Ticks, 2 * policy.AttemptTimeout.Ticks));
+
+    /// <summary>
+    /// Tracks whether the store is down. A refusal for overload says nothing, because an outage causes those too.
+    /// </summary>
+    private void NoteOutage<TReply>(Attempt<TReply> attempt, long began)
+    {
+        if (attempt.Cause == FailureCause.Overloaded) return;
+        if (attempt.Failure is null || attempt.Cause == FailureCause.Stalled)
+        {
+            Volatile.Write(ref _failingSince, NotFailing);
+            return;
+        }
+
+        // An attempt that has outlasted its timeout was held up by this process, which is no fault of the store.
+        var earliest = time.GetTimestamp() - (long)(policy.AttemptTimeout.TotalSeconds * time.TimestampFrequency);
+        Interlocked.CompareExchange(ref _failingSince, Math.Max(began, earliest), NotFailing);
+    }
 
     private SendWindow WindowOf(TTarget target, Operation operation)
     {
-        var key = (target, operation.IsUrgent, Renews: operation.IsUrgent && operation.IsChange);
+        var key = new WindowKey(target, operation.IsUrgent, operation.IsChange, operation.IsForOneKey);
         if (_windows.TryGetValue(key, out var window)) return window;
         if (_windows.Count >= MaxWindows) _windows.Clear();
         return _windows.GetOrAdd(key, new SendWindow(MaxInFlight, isFixed: operation.IsUrgent, time));
@@ -239,15 +283,17 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
     {
         var elapsed = time.GetElapsedTime(run.Start);
         if (run.OnlyRefused && elapsed >= policy.RefusedPatience) return run.GiveUp(outOfTime: false);
-        var pause = policy.Pause(round, random);
-        if (run.RetryAfter > pause) pause = RetryPolicy.WithJitter(run.RetryAfter, run.Deadline - elapsed, random);
-        if (elapsed + pause >= run.Deadline) return run.GiveUp(outOfTime: true);
+        var (pause, left) = (policy.Pause(round, random), LeftOf(run));
+        if (run.RetryAfter > pause) pause = RetryPolicy.WithJitter(run.RetryAfter, left, random);
+        if (pause >= left) return run.GiveUp(outOfTime: true);
         run.BeginRound();
         var delay = Task.Delay(pause, time, cancellation);
         var first = found is null ? delay : await Task.WhenAny(delay, found).ConfigureAwait(false);
         await first.ConfigureAwait(false);
         return null;
     }
+
+    private readonly record struct WindowKey(TTarget Target, bool IsUrgent, bool IsChange, bool IsForOneKey);
 }
 
 /// <summary>

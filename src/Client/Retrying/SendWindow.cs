@@ -21,9 +21,10 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     public const int MinPlaces = 32;
 
     /// <summary>
-    /// How many attempts fit into the window whatever their size, so that one cannot block all others.
+    /// How many attempts are in flight whatever their size and the recent round trips. One call cannot block all
+    /// others then, and a target that was slow for a moment can show that it has recovered.
     /// </summary>
-    private const int MinAttempts = 4;
+    public const int MinAttempts = 4;
 
     /// <summary>
     /// The size beyond which the window needs quick answers. Otherwise more places only lengthen the nodes' queues, in
@@ -62,14 +63,15 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// <summary>The lock for all fields.</summary>
     private readonly Lock _gate = new();
     private readonly WaitingCalls _waiting = new();
+    private readonly RoundTrips _roundTrips = new();
     private readonly Queue<(TimeSpan Until, int Places)> _resting = new();
     private double _size = isFixed ? maxPlaces : InitialPlaces;
     private int _restingPlaces;
     private int _used;
     private TimeSpan _cautiousUntil;
 
-    /// <summary>The longest of the recent round trips.</summary>
-    private TimeSpan _slowest;
+    /// <summary>Until when a late answer keeps the window from doubling, unless the answers are quick again.</summary>
+    private TimeSpan _lateUntil;
 
     /// <summary>The average round trip with few attempts in flight, which no smaller window would shorten.</summary>
     private TimeSpan _unloaded;
@@ -83,7 +85,7 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// <summary>Why the latest attempt failed, which explains the wait of other calls; null if it did not.</summary>
     public string? LastFailure { get; private set; }
 
-    /// <summary>Whether the target has lately refused an attempt for overload, or answered very late.</summary>
+    /// <summary>Whether the target has lately refused an attempt for overload, or left one unanswered.</summary>
     public bool IsCongested => Now < _cautiousUntil;
 
     /// <summary>Whether refused attempts take up half of the window, so that the target serves few calls.</summary>
@@ -101,7 +103,7 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     /// <param name="left">The time until the call's deadline.</param>
     /// <param name="reserve">The least time before the deadline at which the call is still sent.</param>
     /// <returns>The places that the attempt must give back; 0 if its time has run out, or it was canceled.</returns>
-    public async Task<int> WaitAsync(
+    public Task<int> WaitAsync(
         long bytes, TimeSpan left, TimeSpan reserve, bool isInDoubt, CancellationToken cancellation)
     {
         var now = Now;
@@ -109,12 +111,11 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
         var call = new WaitingCall(bytes, now, deadline, reserve) { IsInDoubt = isInDoubt };
         lock (_gate)
         {
-            if (_used < _size) return Take(bytes);
+            if (_used < _size) return Task.FromResult(Take(bytes));
             _waiting.Add(call);
             StartTimer();
         }
-        using var canceled = cancellation.CanBeCanceled ? cancellation.UnsafeRegister(GiveUp, call) : default;
-        return await call.Task.ConfigureAwait(false);
+        return cancellation.CanBeCanceled ? UntilCanceledAsync(call, cancellation) : call.Task;
     }
 
     /// <summary>Gives back places that were not used for an attempt.</summary>
@@ -125,7 +126,7 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
 
     /// <summary>Gives back the places of an attempt, and adapts the window to its result.</summary>
     /// <param name="attempt">Null if the attempt was canceled, or threw.</param>
-    /// <param name="deadline">The whole time of the call.</param>
+    /// <param name="deadline">The time by which the attempt is judged: it is late after a third of it.</param>
     /// <param name="isPassedOver">Whether the attempt has failed, and another target is healthier.</param>
     public void Leave<TReply>(
         int places, Attempt<TReply>? attempt, TimeSpan took, TimeSpan deadline, bool isPassedOver = false)
@@ -143,16 +144,18 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
             }
 
             // The waiting calls need their turn to move on, even if their time would not suffice at this target.
-            if (!isPassedOver) _slowest = took > _slowest ? took : _slowest * (1 - (places / (2 * _size + places)));
+            if (!isPassedOver) _roundTrips.Add(took);
             if (attempt is Attempt<TReply>.Answered)
             {
                 _answerBytes += (attempt.Bytes - _answerBytes) / 16;
                 if (_used <= MinPlaces || took < _unloaded) _unloaded += (took - _unloaded) / 16;
             }
-            if (attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused || IsLate(took, deadline))
+            var isUnanswered = attempt is null or Attempt<TReply>.Lost or Attempt<TReply>.Refused;
+            if (isUnanswered || IsLate(took, deadline))
             {
                 // A few impatient callers must not keep the window of a healthy client small.
-                if (took > Slow) _cautiousUntil = Now + Caution;
+                if (took > Slow && isUnanswered) _cautiousUntil = Now + Caution;
+                if (took > Slow) _lateUntil = Now + Caution;
                 Shrink(took > Slow ? places : ImpatienceWeight * places);
             }
             else if (_size >= AmplePlaces && took > Slow)
@@ -161,7 +164,8 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
             }
             else if (attempt is Attempt<TReply>.Answered && !_waiting.IsEmpty)
             {
-                _size = Math.Min(maxPlaces, _size + (IsCongested ? (double)places / AnswersPerPlace : places));
+                var isCautious = IsCongested || (Now < _lateUntil && IsLate(2 * took, deadline));
+                _size = Math.Min(maxPlaces, _size + (isCautious ? (double)places / AnswersPerPlace : places));
             }
             Free(places);
         }
@@ -188,8 +192,16 @@ internal sealed class SendWindow(int maxPlaces, bool isFixed, TimeProvider time)
     private void Free(int places)
     {
         _used -= places;
-        while (_used < _size && !_waiting.IsEmpty && _waiting.Take(Now, needed: 2 * _slowest) is { } next)
+        if (_waiting.IsEmpty) return;
+        var roundTrip = _roundTrips.Median;
+        while (_used < _size && _waiting.Take(Now, _used < MinAttempts ? TimeSpan.Zero : roundTrip) is { } next)
             next.SetResult(Take(next.Bytes));
+    }
+
+    private async Task<int> UntilCanceledAsync(WaitingCall call, CancellationToken cancellation)
+    {
+        using var canceled = cancellation.UnsafeRegister(GiveUp, call);
+        return await call.Task.ConfigureAwait(false);
     }
 
     private void GiveUp(object? call)

@@ -15,8 +15,6 @@ internal sealed class WaitingCall(long bytes, TimeSpan since, TimeSpan deadline,
 
     public TimeSpan Deadline => deadline;
 
-    public TimeSpan Reserve => reserve;
-
     /// <summary>
     /// When the call fails. That is well after its last chance to be sent: thousands of calls may fail together, and
     /// their exceptions would delay the answers to the last calls in flight.
@@ -30,6 +28,16 @@ internal sealed class WaitingCall(long bytes, TimeSpan since, TimeSpan deadline,
     public long Number { get; set; }
 
     public LinkedListNode<WaitingCall> Node => field ??= new(this);
+
+    /// <summary>
+    /// Whether an attempt that starts now is likely to be answered before the deadline. One that is cut off would turn
+    /// "not applied" into "unknown". The margin for a slow answer is another round trip, or the reserve if that is less.
+    /// </summary>
+    public bool HasTime(TimeSpan now, TimeSpan roundTrip)
+    {
+        var left = deadline - now;
+        return left >= reserve && left >= roundTrip + (roundTrip < reserve ? roundTrip : reserve);
+    }
 }
 
 /// <summary>The queue of a <see cref="SendWindow"/>, which decides which call is next. Not thread-safe.</summary>
@@ -69,21 +77,17 @@ internal sealed class WaitingCalls
         (call.IsInDoubt ? _inDoubt : _byArrival).AddLast(call.Node);
     }
 
-    /// <summary>Removes the call that is sent next; null if none has enough time left.</summary>
-    /// <param name="needed">How long an attempt may take at present.</param>
-    public WaitingCall? Take(TimeSpan now, TimeSpan needed)
+    /// <summary>
+    /// Removes the call that is sent next; null if none has enough time left. The others stay in the queue, because
+    /// the target may become faster.
+    /// </summary>
+    /// <param name="roundTrip">How long an attempt takes at present.</param>
+    public WaitingCall? Take(TimeSpan now, TimeSpan roundTrip)
     {
-        while (Next(now, needed) is { } call)
-        {
-            call.Node.List!.Remove(call.Node);
-            // If the deadline cut off the attempt, a change would end as unknown instead of not applied. A call that
-            // has hardly waited is sent all the same, or nothing would show that the node has become faster.
-            var left = call.Deadline - now;
-            if (!call.IsInDoubt && (left < call.Reserve || (left < needed && left < now - call.Since))) continue;
-            _byExpiry.Remove(call);
-            return call;
-        }
-        return null;
+        if ((_inDoubt.First?.Value ?? Next(now, roundTrip)) is not { } call) return null;
+        _byExpiry.Remove(call);
+        call.Node.List!.Remove(call.Node);
+        return call;
     }
 
     /// <summary>Ends the wait of a call without sending it, unless it has already left the queue.</summary>
@@ -100,17 +104,23 @@ internal sealed class WaitingCalls
         while (_byExpiry.Min is { } first && first.Expiry <= now) GiveUp(first, now);
     }
 
-    private WaitingCall? Next(TimeSpan now, TimeSpan needed)
+    private WaitingCall? Next(TimeSpan now, TimeSpan roundTrip)
     {
-        if (_inDoubt.First is { } retry) return retry.Value;
-        if (_byArrival.Last is not { } newest) return null;
-        var first = _byExpiry.Min!;
-        if (now < _standsUntil || first.Node.List is null) return newest.Value;
-        var waited = now - first.Since;
-        if (waited < LongWait && 3 * waited < first.Deadline - first.Since) return first;
+        // A call that has reached its reserve is never sent, and must not hide the calls that arrived before it.
+        while (_byArrival.Last?.Value.HasTime(now, TimeSpan.Zero) == false) _byArrival.RemoveLast();
+        if (_byArrival.Last is not { Value: var newest }) return null;
+        var (first, last) = (_byExpiry.Min!, _byExpiry.Max!);
+        if (first.HasTime(now, roundTrip) && !Stands(now, first, newest)) return first;
+        if (newest.HasTime(now, roundTrip)) return newest;
+        return last.HasTime(now, roundTrip) ? last : null;
+    }
 
-        // A single burst has no new calls to favor. It stays in order while that can still complete all of it.
-        var isBurstOver = now - newest.Value.Since >= Fresh;
-        return isBurstOver && first.Deadline - now >= first.Reserve + needed ? first : newest.Value;
+    private bool Stands(TimeSpan now, WaitingCall first, WaitingCall newest)
+    {
+        var waited = now - first.Since;
+        var isLong = waited >= LongWait || 3 * waited >= first.Deadline - first.Since;
+
+        // A single burst has no new calls to favor, so it stays in order.
+        return now < _standsUntil || (isLong && now - newest.Since < Fresh);
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Client;
@@ -32,9 +31,6 @@ internal sealed class Attempts : IDisposable
     /// <summary>The addresses of the servers whose host names have been resolved once.</summary>
     private readonly ConcurrentDictionary<string, object?> _resolved = new();
 
-    /// <summary>The requests for which a new connection was started, and has not been established.</summary>
-    private readonly ConditionalWeakTable<HttpRequestMessage, object?> _connecting = [];
-
     /// <summary>When the last TLS connection to each host and port was established.</summary>
     private readonly ConcurrentDictionary<string, long> _securedAt = new();
 
@@ -55,7 +51,8 @@ internal sealed class Attempts : IDisposable
 
     /// <summary>Decides whether to abandon an attempt that has no answer yet.</summary>
     /// <param name="isConnecting">
-    /// Whether the attempt is still connecting, and the connect timeout would leave time for another attempt.
+    /// Whether the attempt is a change that waits for a connection and cannot be withdrawn, while the connect timeout
+    /// would leave time for another attempt.
     /// </param>
     public delegate bool LossCheck(Server server, TimeSpan overdue, bool isConnecting);
 
@@ -143,10 +140,11 @@ internal sealed class Attempts : IDisposable
         using var timeout = new CancellationTokenSource(maxWait, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         using var message = ToMessage(server, request);
-        var canAwaitConnection = maxWait >= 2 * ConnectTimeout;
+        // A handler of the user may read the body in other ways, so only our own shows whether it was sent.
+        var body = _isOwnHandler ? message.Content as RequestContent : null;
+        var awaitsConnection = body is { CanBeWithdrawn: false } && maxWait >= 2 * ConnectTimeout;
         using var check = isLost is null ? null : OverdueCalls.Watch(
-            UsualTime, late => isLost(server, late, canAwaitConnection && _connecting.TryGetValue(message, out _)),
-            linked);
+            UsualTime, late => isLost(server, late, awaitsConnection && body!.IsWaiting), linked);
         var address = message.RequestUri;
         try
         {
@@ -165,9 +163,13 @@ internal sealed class Attempts : IDisposable
         catch (Exception e) when (IsFailure(e))
         {
             if (cancellation.IsCancellationRequested) throw Canceled(e, cancellation);
+            var within = $"within {maxWait.TotalSeconds:0.#} s";
             if (timeout.IsCancellationRequested)
-                return (null, new Attempt<KvReply>.Lost($"no answer within {maxWait.TotalSeconds:0.#} s"));
-            if (linked.IsCancellationRequested) return (null, new Attempt<KvReply>.Lost(GivenUp));
+                return (null, body?.TryWithdraw() == true
+                    ? TimedOut($"no connection {within}")
+                    : new Attempt<KvReply>.Lost($"no answer {within}"));
+            if (linked.IsCancellationRequested)
+                return (null, body?.TryWithdraw() == true ? TimedOut(GivenUp) : new Attempt<KvReply>.Lost(GivenUp));
             var failure = FailureOf(e, address!, isRedirected: message.RequestUri != address);
             if (_ports is not null)
                 failure = await _ports.ExplainAsync(server, failure, linked.Token).ConfigureAwait(false);
@@ -175,6 +177,10 @@ internal sealed class Attempts : IDisposable
             return (null, failure);
         }
     }
+
+    /// <summary>The result of a request that was not sent, because it got no connection in time.</summary>
+    private static Attempt<KvReply>.Refused TimedOut(string reason) =>
+        new(reason) { Cause = FailureCause.ConnectTimeout };
 
     private bool HasLatelyConnected(Uri address) =>
         _securedAt.TryGetValue(address.Authority, out var at) && _time.GetElapsedTime(at) < ConnectTimeout / 2;
@@ -250,7 +256,7 @@ internal sealed class Attempts : IDisposable
     private Attempt<KvReply> FailureOf(Exception e, Uri address, bool isRedirected) => e switch
     {
         HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } } http
-            when _isOwnHandler && NeverSent(http) => new Attempt<KvReply>.Refused(NoConnection),
+            when _isOwnHandler && NeverSent(http) => TimedOut(NoConnection),
         HttpRequestException http when NeverSent(http) && !isRedirected => new Attempt<KvReply>.Refused(ReasonOf(http))
         {
             Cause = http.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
@@ -261,8 +267,7 @@ internal sealed class Attempts : IDisposable
         OperationCanceledException { InnerException: TimeoutException } when HasLatelyConnected(address) =>
             Attempt<KvReply>.NotServed($"{NoConnection}, because too many were being opened", isOverloaded: true),
         // In our own handler this is the connect timeout. In any other, it may be a response timeout.
-        OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler =>
-            new Attempt<KvReply>.Refused(NoConnection),
+        OperationCanceledException { InnerException: TimeoutException } when _isOwnHandler => TimedOut(NoConnection),
         // HttpClient throws a SocketException if a connection ends in the moment in which it is established.
         HttpRequestException or IOException or SocketException =>
             new Attempt<KvReply>.Lost($"the connection broke: {ReasonOf(e)}"),
@@ -296,15 +301,10 @@ internal sealed class Attempts : IDisposable
             AllowAutoRedirect = false,
             ConnectTimeout = ConnectTimeout,
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-            ConnectCallback = (target, cancellation) =>
-            {
-                _connecting.AddOrUpdate(target.InitialRequestMessage, null);
-                return tls is null ? dialer.OpenAsync(target, cancellation) : tls.ConnectAsync(target, cancellation);
-            },
+            ConnectCallback = tls is null ? dialer.OpenAsync : tls.ConnectAsync,
             // The handler calls this when a connection is established, including its TLS handshake.
             PlaintextStreamFilter = (connection, _) =>
             {
-                _connecting.Remove(connection.InitialRequestMessage);
                 if (connection.InitialRequestMessage.RequestUri is { Scheme: "https" } address)
                     _securedAt[address.Authority] = _time.GetTimestamp();
                 return ValueTask.FromResult(connection.PlaintextStream);

@@ -44,6 +44,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <inheritdoc cref="Operation.IsUrgent"/>
     public bool IsUrgent { get; init; }
 
+    /// <inheritdoc cref="Operation.IsForOneKey"/>
+    public bool IsForOneKey { get; init; }
+
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 
@@ -92,7 +95,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         if (Method == HttpMethod.Get) return message;
         // Always set content, even if it is empty. SocketsHttpHandler silently repeats a request without content when
         // the connection closes before a response, although the request may have been carried out.
-        message.Content = new ReadOnlyMemoryContent(Body ?? default);
+        message.Content = new RequestContent(Body ?? default);
         // Unparsed, because the type is stored as written.
         if (ContentType is not null)
             message.Content.Headers.TryAddWithoutValidation("Content-Type", ContentType);

@@ -34,6 +34,7 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
         {
             Bytes = request.Body?.Length ?? 0,
             IsUrgent = request.IsUrgent,
+            IsForOneKey = request.IsForOneKey,
         };
         var ending = await loop.RunAsync<KvReply>(operation, servers, TryAsync, cancellation, later)
             .ConfigureAwait(false);
@@ -62,9 +63,9 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
             if (attempts.Time == RealClock.Time && StartTurns.OfProcess.Explains(overdue)) return false;
             if (isLost?.Invoke(server) == true) return true;
             if (CurrentServers() is not [_, _, ..] all || !probes.IsLost(server, all, overdue)) return false;
-            // A failed connection proves that a change was not sent. An abandoned change counts as possibly applied,
-            // so a failed condition at the next node would become an unknown outcome.
-            if (isConnecting && request.Repetition != Repetition.Read) return false;
+            // Only a failed connection proves that such a change was not sent. If it were abandoned, it would count as
+            // possibly applied, and a failed condition at the next node would become an unknown outcome.
+            if (isConnecting) return false;
             // The last attempt of a change gets all its time: giving up could only make the outcome unknown.
             return request.Repetition != Repetition.InWindow || age.LostAnswers < loop.Policy.LostAnswerRetries;
         }

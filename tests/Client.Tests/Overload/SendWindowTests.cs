@@ -10,7 +10,7 @@ public sealed class SendWindowTests
 {
     private const int Window = SendWindow.InitialPlaces;
 
-    private static readonly Operation Set = new("set", Repetition.InWindow);
+    private static readonly Operation Set = new("set", Repetition.InWindow) { IsForOneKey = true };
     private static readonly Attempt<int> Done = new Attempt<int>.Answered(1, true);
     private static readonly Attempt<int> Overloaded = Attempt<int>.NotServed("overloaded", isOverloaded: true);
 
@@ -50,18 +50,32 @@ public sealed class SendWindowTests
         Task AnswerLargeAsync() => AnswerNextAsync(Done with { Bytes = 900_000 });
     }
 
-    [Theory, InlineData(6), InlineData(9.1)]
-    public async Task A_change_whose_turn_comes_too_late_for_an_answer_is_not_sent_and_not_applied(double seconds)
+    [Theory, InlineData(6, SendWindow.MinAttempts), InlineData(9.1, 0)]
+    public async Task A_change_whose_turn_comes_too_late_for_an_answer_is_not_sent_and_not_applied(
+        double seconds, int probes)
     {
         var calls = Start(Window + 10);
         _time.Advance(TimeSpan.FromSeconds(seconds));
         foreach (var attempt in Drain()) attempt.Answer.SetResult(Done);
         await Task.WhenAll(calls[..Window]).Soon();
+        for (var i = 0; i < probes; i++) await NextAsync();
         _time.Advance(TimeSpan.FromSeconds(10 - seconds));
 
-        foreach (var ended in await Task.WhenAll(calls[Window..]).Soon())
+        foreach (var ended in await Task.WhenAll(calls[(Window + probes)..]).Soon())
             Assert.Contains("was not sent", Assert.IsType<WriteResult.NotApplied>(ended.Unanswered).Reason);
         Assert.Equal(0, Unanswered);
+    }
+
+    [Fact]
+    public void Calls_of_one_kind_do_not_wait_behind_those_of_another()
+    {
+        _ = Start(1000, new("transaction", Repetition.InWindow));
+        _ = Start(1000, new("list", Repetition.Read));
+        Assert.Equal(2 * Window, Drain().Count);
+        _ = Start(1000, Operation.Change("set", "hot", Change.Set(default, Value.FromText("v")), null));
+        Assert.Equal(Window, Drain().Count);
+        _ = Start(1, Operation.Get("other", null));
+        Assert.Equal(1, Unanswered);
     }
 
     [Theory, InlineData(1, false, Window), InlineData(3, false, Window + 9), InlineData(0.1, true, Window + 9)]
@@ -81,7 +95,7 @@ public sealed class SendWindowTests
         Assert.Equal(next, (await NextAsync()).Call);
     }
 
-    [Theory, InlineData(2, 2, true), InlineData(3, 3, false), InlineData(3, 7, true), InlineData(3, 8.8, false)]
+    [Theory, InlineData(2, 2, true), InlineData(3, 3, false), InlineData(3, 7, true), InlineData(3, 9.1, false)]
     public void A_long_queue_keeps_its_order_while_no_call_is_new_and_all_can_complete(
         double lastArrival, double now, bool isInOrder)
     {
@@ -100,7 +114,7 @@ public sealed class SendWindowTests
         var queue = new WaitingCalls();
         WaitingCall[] calls = [Call(isInDoubt: false), Call(isInDoubt: true), Call(isInDoubt: false)];
         foreach (var call in calls) queue.Add(call);
-        Assert.Same(calls[1], queue.Take(TimeSpan.Zero, needed: TimeSpan.Zero));
+        Assert.Same(calls[1], queue.Take(TimeSpan.Zero, roundTrip: TimeSpan.Zero));
 
         static WaitingCall Call(bool isInDoubt) =>
             new(0, TimeSpan.Zero, TimeSpan.FromSeconds(10), TimeSpan.Zero) { IsInDoubt = isInDoubt };
