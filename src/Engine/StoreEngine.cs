@@ -32,6 +32,8 @@ public sealed class StoreEngine(
 
     public Admission Admission { get; } = new(options, time);
 
+    public ReaderPace Readers => field ??= new(Admission, Options, time);
+
     public AccessControl Access { get; } = new(system, time, new(audit ?? NullLogger.Instance, time));
 
     public AuditLog Audit => Access.Audit;
@@ -128,6 +130,7 @@ public sealed class StoreEngine(
             if (!await turn.Task.WaitAsync(cancellation))
                 return new WriteResult.NotApplied(
                     "Too many large transactions are waiting at this node: send fewer at a time.");
+            if (Admission.IsStopping) return new WriteResult.NotApplied("The node is stopping: use another node.");
             plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
             cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
         }

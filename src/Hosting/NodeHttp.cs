@@ -22,8 +22,8 @@ internal sealed class NodeHttp : IAsyncDisposable
     /// </summary>
     private const int ConnectionsForCalls = 2048;
 
-    /// <summary>How long requests in progress may take when the node stops; an operation takes at most 2.5 s.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
+    /// <summary>How long batches and restores may still start operations when the node stops.</summary>
+    private static readonly TimeSpan BatchGrace = TimeSpan.FromSeconds(2);
 
     /// <summary>How long clients have to close their connections when the node stops.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
@@ -31,6 +31,7 @@ internal sealed class NodeHttp : IAsyncDisposable
     private readonly NodeOptions _options;
     private readonly ConnectionLimit _open;
     private readonly Connections _connections;
+    private readonly Admission _admission;
     private readonly TimeProvider _time;
     private WebApplication? _app;
     private bool _isServing;
@@ -40,6 +41,7 @@ internal sealed class NodeHttp : IAsyncDisposable
         ILogger log)
     {
         (_options, _time, _connections) = (options, engine.Time, new(engine.Time));
+        _admission = engine.Admission;
         var (limits, clients) = (engine.Options, OpenFiles.Current.Clients);
         var watchers = WatchersWithin(clients);
         // The default is generous. While all watches fit, falling short of it only closes idle connections sooner.
@@ -95,14 +97,20 @@ internal sealed class NodeHttp : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the server gracefully: first drains the clients' connections, while it still serves requests.
+    /// Stops the server gracefully: first drains the clients' connections, while it still serves requests. Requests
+    /// that remain are aborted only when their last operations have had all their time.
     /// </summary>
     public async Task StopAsync()
     {
         if (!_isServing) return;
         _isServing = false;
         await _connections.DrainAsync(DrainTimeout);
-        using var limit = new CancellationTokenSource(RequestTimeout, _time);
+        using var cutOff = _time.CreateTimer(
+            _ => _admission.IsStopping = true, null, BatchGrace, Timeout.InfiniteTimeSpan);
+
+        // A transaction may spend one more round on its outcome.
+        var lastOperation = TimeSpan.FromMilliseconds(_options.Timing.Operation + _options.Timing.Round);
+        using var limit = new CancellationTokenSource(BatchGrace + lastOperation, _time);
         await _app!.StopAsync(limit.Token);
     }
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Client;
+using OrleansKv.Client.Retrying;
 using OrleansKv.Engine;
 using OrleansKv.Hosting;
 using OrleansKv.Hosting.Backups;
@@ -44,7 +45,7 @@ internal sealed class EmbeddedNode(
     private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The longest wait for the node to close, in case its disk hangs. It includes 4 s for HTTP requests to finish.
+    /// The longest wait for the node to close, in case its disk hangs. It includes 6.5 s for HTTP requests to finish.
     /// </summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
@@ -52,7 +53,9 @@ internal sealed class EmbeddedNode(
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _closing = new();
-    private HttpKeyValueClient? _client;
+
+    /// <summary>The HTTP clients, by whether they have a <see cref="BusyDeadline"/>. Guarded by the lock.</summary>
+    private readonly Dictionary<bool, HttpKeyValueClient> _clients = [];
     private RequestedVoterChange? _change;
     private Task _changing = Task.CompletedTask;
     private HostedNode? _node;
@@ -85,6 +88,8 @@ internal sealed class EmbeddedNode(
     /// immediately.
     /// </summary>
     public bool IsStranded => siloStop.IsStoreGone;
+
+    public bool IsStalled => Host.Cluster.Pauses is { HasResumed: true } or { Stall.Ticks: > 0 };
 
     public bool IsClosed => Volatile.Read(ref _disposed) != 0;
 
@@ -124,15 +129,23 @@ internal sealed class EmbeddedNode(
     }
 
     /// <param name="application">The name of the application, which all providers of a silo share.</param>
-    public IKeyValueClient ClientOf(string application)
+    /// <param name="whileBusy">The longer deadline for a busy store; null for none.</param>
+    public IKeyValueClient ClientOf(string application, BusyDeadline? whileBusy = null)
     {
-        // Each provider gets its own, so that a flood of state writes leaves the others their share of the node.
-        if (!UsesHttp) return NewLocalClient(application);
-        lock (_gate) return _client ??= new(_options.ToClient(application), logs.CreateLogger<HttpKeyValueClient>());
+        // Each provider gets its own, so that the others do not wait behind a flood of state writes.
+        if (!UsesHttp) return NewLocalClient(application, whileBusy);
+        lock (_gate)
+        {
+            if (_clients.TryGetValue(whileBusy is not null, out var shared)) return shared;
+            var options = _options.ToClient(application);
+            options.WhileBusy = whileBusy;
+            return _clients[whileBusy is not null] = new(options, logs.CreateLogger<HttpKeyValueClient>());
+        }
     }
 
 #pragma warning disable RS0030 // jitter of retries, which no test has to repeat
-    public LocalClient NewLocalClient(string application) => new(this, application, _log, time, Random.Shared);
+    public LocalClient NewLocalClient(string application, BusyDeadline? whileBusy = null) =>
+        new(this, application, _log, time, Random.Shared, whileBusy);
 #pragma warning restore RS0030
 
     /// <summary>Whether any node that the client knows, from Nodes or from the cluster, has a majority.</summary>
@@ -194,7 +207,9 @@ internal sealed class EmbeddedNode(
         await _changing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_node is not null) await _node.DisposeAsync();
         _closing.Dispose();
-        _client?.Dispose();
+        lock (_gate)
+            foreach (var client in _clients.Values)
+                client.Dispose();
     }
 
     /// <summary>

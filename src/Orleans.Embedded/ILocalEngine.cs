@@ -16,6 +16,12 @@ internal interface ILocalEngine
     /// </summary>
     bool IsStranded { get; }
 
+    /// <summary>
+    /// Whether the node's timers have lately been late, as behind a long queue in the thread pool. Its operations may
+    /// then time out or be refused, although the store works.
+    /// </summary>
+    bool IsStalled => false;
+
     /// <summary>Whether the node has stopped, or is about to.</summary>
     bool IsClosed => false;
 }

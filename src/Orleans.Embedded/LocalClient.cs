@@ -12,23 +12,31 @@ namespace OrleansKv.Embedded;
 /// A client that calls the node in this process directly, for the keys of one application. The node proposes a change
 /// itself or forwards it to the key's owner (rule R110). Retries work as in the other clients.
 /// </summary>
+/// <param name="whileBusy">The longer deadline for a busy store; null for none.</param>
 internal sealed class LocalClient(
-    ILocalEngine node, string? application, ILogger log, TimeProvider time, Random random)
+    ILocalEngine node, string? application, ILogger log, TimeProvider time, Random random,
+    BusyDeadline? whileBusy = null)
     : IChangeClient, IHasReplica
 {
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
 
-    private static readonly RetryPolicy Policy = new();
+    /// <summary>
+    /// The node ends an attempt by its own operation timeout. The timeout here is close to that, so that the send
+    /// window shrinks before operations time out.
+    /// </summary>
+    private static readonly RetryPolicy Policy = new() { AttemptTimeout = TimeSpan.FromSeconds(3) };
+
     private static readonly string[] LocalTarget = ["the replica of this silo"];
     private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(200);
 
     private readonly RetryLoop<string> _loop =
-        new(Policy, time, random) { Transport = "embedded", MaxInFlight = 1024 };
+        new(Policy, time, random) { Transport = "embedded", MaxInFlight = 1024, WhileBusy = whileBusy };
 
     private readonly Caller _caller = new(Grant.Everything("the application"), DoorRules.Default)
     {
         Application = application,
         Instance = random.Next(),
+        IsEmbedded = true,
     };
 
     public JsonSerializerOptions Json => JsonSerializerOptions.Web;
@@ -287,6 +295,16 @@ internal sealed class LocalClient(
     private Task<RetryResult<T>> RunAsync<T>(
         Operation operation, Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken cancellationToken) =>
         Detached.RunAsync(
-            () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => attempt(stop), cancellationToken))
+            () => _loop.RunAsync<T>(operation, LocalTarget, (_, _, stop) => TryAsync(attempt, stop), cancellationToken))
             .WaitAsync(cancellationToken);
+
+    /// <summary>Makes one attempt, and attributes its failure to this process if that has just stalled.</summary>
+    private async Task<Attempt<T>> TryAsync<T>(
+        Func<CancellationToken, Task<Attempt<T>>> attempt, CancellationToken stop)
+    {
+        var end = await attempt(stop).ConfigureAwait(false);
+        return end is { Failure: not null, Cause: FailureCause.Other } && node.IsStalled
+            ? end with { Cause = FailureCause.Stalled }
+            : end;
+    }
 }

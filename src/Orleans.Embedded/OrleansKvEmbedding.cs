@@ -95,7 +95,8 @@ public static class OrleansKvEmbedding
         services.AddSingleton(s => s.GetRequiredKeyedService<IHostedService>(ClientName));
         services.AddSingleton<IOrleansKvBackups, EmbeddedBackups>();
         services.AddKeyedSingleton(ClientName, (s, _) => s.GetRequiredService<EmbeddedNode>().ClientOf(
-            ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)));
+            ProviderKeys.Application(s.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId),
+            ProviderDeadline.WhileBusy(s)));
         services.AddSingleton(typeof(IPostConfigureOptions<>), typeof(EmbeddedByDefault<>));
         silo.UseOrleansKvClustering().AddOrleansKvGrainStorageAsDefault().UseOrleansKvReminderService();
         // If the directory is turned off, register it under a name that no grain uses, so that it still cleans up
@@ -113,8 +114,9 @@ public static class OrleansKvEmbedding
     {
         public void PostConfigure(string? name, TOptions options)
         {
-            if (options.Nodes.Count == 0)
-                options.GetClient ??= (s, application) => s.GetRequiredService<EmbeddedNode>().ClientOf(application);
+            if (options.Nodes.Count > 0) return;
+            options.GetClient ??= (s, application) => s.GetRequiredService<EmbeddedNode>().ClientOf(
+                application, options is OrleansKvClusteringOptions ? null : ProviderDeadline.WhileBusy(s));
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
 
@@ -77,16 +78,12 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
 
     private async Task<FlushResult> InTimeAsync(Task<FlushResult> flush)
     {
-        var maxWait = node.Admission.SendTimeout(node.Admission.IsScarce(isListing: false));
-        try
-        {
-            return await flush.WaitAsync(maxWait, node.Time);
-        }
-        catch (TimeoutException)
-        {
-            connection.Abort(); // ends the flush
-            await flush;
-            return new(isCanceled: false, isCompleted: true);
-        }
+        var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
+        if (await node.Engine.Readers.WaitAsync(
+            flush, () => ReaderPace.AcknowledgedBytes(socket), () => node.Admission.IsScarce(isListing: false)))
+            return await flush;
+        connection.Abort(); // ends the flush
+        await flush;
+        return new(isCanceled: false, isCompleted: true);
     }
 }

@@ -73,6 +73,24 @@ public sealed class SlowClientTests : ApiTest
         Assert.Equal("HTTP/1.1 503 Se", await answer);
     }
 
+    /// <summary>Between two checks, the client reads far too little for the node's flush to complete.</summary>
+    [LinuxFact]
+    public async Task A_client_that_reads_slowly_gets_a_long_answer()
+    {
+        var time = new RecordedTime();
+        await using var node = await ApiNode.StartAsync(new MemoryStore(time), View, time);
+        for (var i = 0; i < 4; i++) (await node.SendAsync("PUT", $"/k{i}", Bytes(Longest))).Is(201);
+        using var slow = await SlowClient.ReadAsync(
+            node, "GET /_/keys?values=true HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        await Poll.UntilAsync("the node waits for the client", () => !time.Waits.IsEmpty);
+        for (var seconds = 0; seconds < 3 * EngineLimits.MaxSendSeconds; seconds += 5)
+        {
+            await slow.SkipAsync(50_000);
+            time.Advance(TimeSpan.FromSeconds(5));
+        }
+        await slow.SkipAsync(4 * Limits.ValueBytes);
+    }
+
     private static async Task IsCutOffSoonAsync(ApiNode node, RecordedTime time)
     {
         await Poll.UntilAsync("the node does not wait long", () => time.Waits.Contains(Soon));

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -35,7 +36,7 @@ internal static class SlowClients
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Waits, with a timeout, until the client has received or sent the next chunk.</summary>
+    /// <summary>Waits, with a timeout, until the client has sent the next chunk of its request.</summary>
     /// <returns>False if it is too slow.</returns>
     public static async Task<bool> IsInTimeAsync(HttpContext context, Task transfer)
     {
@@ -53,11 +54,20 @@ internal static class SlowClients
 
     private static async ValueTask AcceptedAsync(HttpContext context, ValueTask<FlushResult> sending)
     {
-        if (sending.IsCompletedSuccessfully) await sending; // as usual, without a timer
-        else if (!await IsInTimeAsync(context, sending.AsTask()))
+        if (sending.IsCompletedSuccessfully)
+        {
+            await sending; // as usual, without a timer
+            return;
+        }
+        var flush = sending.AsTask();
+        var socket = context.Features.Get<IConnectionSocketFeature>()?.Socket;
+        var readers = context.RequestServices.GetRequiredService<StoreEngine>().Readers;
+        if (!await readers.WaitAsync(
+            flush, () => ReaderPace.AcknowledgedBytes(socket), () => RequestBudget.IsScarce(context)))
         {
             context.Abort(); // ends the transfer as well
             throw new ClientGoneException(new TimeoutException());
         }
+        await flush;
     }
 }

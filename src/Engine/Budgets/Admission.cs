@@ -24,6 +24,7 @@ public sealed class Admission : IDisposable
     private long _refused;
     private long _warnedAt;
     private int _bulks;
+    private volatile bool _isStopping;
 
     public Admission(LimitOptions limits, TimeProvider clock)
     {
@@ -48,6 +49,12 @@ public sealed class Admission : IDisposable
 
     /// <summary>Called with <see cref="Refused"/> once a minute while requests are refused.</summary>
     public Action<long>? Warn { get; set; }
+
+    /// <summary>
+    /// Whether the node is about to close its connections. Requests of many steps then start no further step, so that
+    /// they can still report what they have done.
+    /// </summary>
+    public bool IsStopping { get => _isStopping; set => _isStopping = value; }
 
     internal RequestPermits Requests { get; }
 
@@ -94,6 +101,7 @@ public sealed class Admission : IDisposable
     /// <returns>The reservation, to be disposed when the request ends; null if the node is at capacity.</returns>
     public Reservation? TryEnter(long? changeBytes, ClientId client = default, bool hasArrived = false)
     {
+        if (changeBytes is null) client = client with { IsReading = true };
         if (!TryRequest(client)) return null;
         if (changeBytes is not { } length) return new(this, client, null);
         // A length over the limit is refused later, with another answer.
@@ -112,6 +120,12 @@ public sealed class Admission : IDisposable
         changeBytes is null or <= EngineLimits.SentAtATime && Requests.TryTakeUrgent()
             ? new(this, RequestPermits.Urgent, null)
             : null;
+
+    /// <summary>
+    /// Admits a call from the node's own process, which needs only memory. Its client already bounds the calls in
+    /// flight. Their latency mostly reflects the application's thread pool, which a lower limit would not relieve.
+    /// </summary>
+    public Reservation EnterEmbedded(ClientId client) => new(this, client, null, isCounted: false);
 
     public void Dispose() => _rates?.Dispose();
 

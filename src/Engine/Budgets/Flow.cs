@@ -8,7 +8,14 @@ namespace OrleansKv.Engine;
 /// <param name="Address">The client's IP address; null if unknown.</param>
 /// <param name="Holder">The name of the client's token or certificate.</param>
 /// <param name="Instance">Tells apart the clients that have no address: Orleans clients and embedded providers.</param>
-public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0);
+public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0)
+{
+    /// <summary>
+    /// Marks the reads of a client, which count separately toward the request limit. A client whose changes are waiting
+    /// for a contended key can then still read.
+    /// </summary>
+    internal bool IsReading { get; init; }
+}
 
 /// <summary>
 /// The unit of fair sharing under overload: the requests of one client that have about the same size. Size matters

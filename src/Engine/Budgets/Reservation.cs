@@ -9,7 +9,9 @@ namespace OrleansKv.Engine;
 /// would release it.
 /// </remarks>
 /// <param name="place">The reserved write capacity; null for a read.</param>
-public sealed class Reservation(Admission admission, ClientId client, WorkLimit.Place? place) : IDisposable
+/// <param name="isCounted">Whether the request counts toward the request limit.</param>
+public sealed class Reservation(Admission admission, ClientId client, WorkLimit.Place? place, bool isCounted = true)
+    : IDisposable
 {
     /// <summary>
     /// How many times each byte is charged, since it is in memory twice: as request body and value, or as value and
@@ -20,7 +22,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     private readonly Lock _gate = new();
     private long _taken;
     private bool _hasEnded;
-    private bool _hasRequestPermit = true;
+    private bool _hasRequestPermit = isCounted;
     private bool _hasListingPermit;
 
     /// <summary>
@@ -95,8 +97,9 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     /// <remarks>Called with the lock held.</remarks>
     private async Task<bool> WaitInLineAsync(int keys, CancellationToken cancellation)
     {
+        var hadPermit = _hasRequestPermit;
         _hasRequestPermit = false;
-        admission.EndRequest(client);
+        if (hadPermit) admission.EndRequest(client);
         if (!await admission.Listings.EnterAsync(Flow.OfListing(client, keys), cancellation)) return false;
         lock (_gate)
         {
@@ -105,8 +108,8 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
                 admission.Listings.Leave();
                 return false;
             }
-            admission.Requests.Take(client);
-            _hasRequestPermit = true;
+            if (hadPermit) admission.Requests.Take(client);
+            _hasRequestPermit = hadPermit;
             _hasListingPermit = true;
             return true;
         }

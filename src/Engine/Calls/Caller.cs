@@ -19,6 +19,9 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
     /// <summary>See <see cref="ClientId.Instance"/>.</summary>
     public int Instance { get; init; }
 
+    /// <summary>Whether the caller runs in the node's process; see <see cref="Admission.EnterEmbedded"/>.</summary>
+    public bool IsEmbedded { get; init; }
+
     /// <summary>The identity under which the call is counted when capacity is divided among clients.</summary>
     public ClientId Client => new(Address, Grant.Holder, Instance);
 

@@ -61,7 +61,8 @@ public abstract record Refusal(string Message)
     public sealed record AnswerTooLong()
         : Refusal("The preceding values fill the response: read this key separately, or in another batch.");
 
-    public sealed record NotBegun() : Refusal("The batch took too long; send this operation again.");
+    public sealed record NotBegun()
+        : Refusal("The batch took too long, or the node is stopping; send this operation again.");
 
     /// <summary>A point-in-time backup cannot begin, or the snapshots that it was reading are lost.</summary>
     public sealed record NoSnapshot(string Message) : Refusal(Message);

@@ -71,7 +71,9 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     /// <param name="changeBytes">The size of the values that the request writes; null for a read.</param>
     private Reservation? TryEnter(long? changeBytes, bool isUrgent = false)
     {
-        var room = engine.Admission.TryEnter(changeBytes, caller.Client, hasArrived: true);
+        var room = caller.IsEmbedded
+            ? engine.Admission.EnterEmbedded(caller.Client)
+            : engine.Admission.TryEnter(changeBytes, caller.Client, hasArrived: true);
         if (room is null && isUrgent) room = engine.Admission.TryEnterUrgent(changeBytes);
         room?.IsUrgent = isUrgent;
         if (room is null || changeBytes is not { } bytes || room.TryTake(bytes)) return room;

@@ -33,6 +33,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
             operations, operation => operation.Key, Within, engine.Time,
             (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
+                : engine.Admission.IsStopping ? new(new OperationResult(new Refusal.NotBegun()))
                 : operation.Change is { } change ? ChangeAsync(operation.Key, Prepared(change), stop)
                 : ReadAsync(operation.Key, stop),
             operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,

@@ -51,6 +51,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
         if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
+        if (engine.Admission.IsStopping) return Fail(new WriteResult.Unknown("The node is stopping."));
         var isOverdue = entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
         // An expired value with a history is restored for the sake of that history, and then expires again.
         if (isOverdue && entry.History.IsEmpty) return Fate.Expired;

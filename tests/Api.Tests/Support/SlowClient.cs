@@ -38,6 +38,13 @@ public sealed class SlowClient : IDisposable
         return Encoding.ASCII.GetString(begin);
     }
 
+    /// <summary>Reads a further part of the answer, and fails if the node has closed the connection.</summary>
+    public async Task SkipAsync(int bytes)
+    {
+        await using var stream = new NetworkStream(_socket);
+        await stream.ReadExactlyAsync(new byte[bytes]).AsTask().Soon();
+    }
+
     public Task ContinueAsync(string rest) => _socket.SendAsync(Encoding.ASCII.GetBytes(rest)).Soon();
 
     public void Dispose() => _socket.Dispose();

@@ -246,6 +246,7 @@ public sealed class CommandDoor(string server, string caFile, string token, Temp
         await File.WriteAllBytesAsync(folder["txn"], TransactionRequests.Request(prepared).Body!.Value);
         var terminal = NewTerminal();
         var code = await terminal.RunAsync("txn", folder["txn"], "--server", server, "--json");
+        Assert.True(code <= 3, $"kv txn ended with exit code {code}: {terminal.Error}");
         if ($"{terminal.Out}" is not [_, ..] printed) return FailureOf(code, terminal);
         var reply = new KvReply(new("", ""), 200, Encoding.UTF8.GetBytes(printed), null, null, null);
         var result = TransactionRequests.Read(prepared, new RetryResult<KvReply>.Answered(reply));

@@ -83,11 +83,8 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         _folder.Dispose();
     }
 
-    public HttpKeyValueClient NewHttpClient(string token)
-    {
-        var retry = new RetryPolicy { RefusedPatience = Poll.Patience }; // a cold TLS handshake may time out
-        return new(new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false, Retry = retry });
-    }
+    public HttpKeyValueClient NewHttpClient(string token) =>
+        new(new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false });
 
     public Task<RespClient> ConnectRedisAsync() => RespClient.ConnectAsync(_address.Redis!, new()
     {

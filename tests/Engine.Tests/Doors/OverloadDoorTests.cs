@@ -14,7 +14,7 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
 
     public void Dispose() => EndOverload();
 
-    [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
+    [Theory, InlineData("HTTP"), InlineData("Orleans")]
     public async Task A_full_node_renews_locks_refuses_all_else_and_serves_it_afterward(string door)
     {
         var client = ClientOf(door);
@@ -39,7 +39,7 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
         Assert.Equal("2", await client.GetStringAsync(key));
     }
 
-    [Theory, Tier(2), InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded"), InlineData("Redis")]
+    [Theory, Tier(2), InlineData("HTTP"), InlineData("Orleans"), InlineData("Redis")]
     public async Task A_change_that_is_refused_until_its_deadline_is_not_applied(string door)
     {
         var set = new BatchOperation.Set($"refused/{door}", Text);
@@ -58,6 +58,33 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
         _others[0].Take(node.Engine.Options.MaxRequestBytes);
         await ClientOf(door).SetStringAsync($"cluster/{door}/members", table);
         Assert.Equal(table, await ClientOf(door).GetStringAsync($"cluster/{door}/members"));
+    }
+
+    [Fact]
+    public async Task An_embedded_client_is_limited_only_by_the_memory_of_its_node()
+    {
+        var client = ClientOf("embedded");
+        await FillAsync();
+        var (refused, requests) = (Admission.Refused, Admission.Requests.Count);
+        await client.SetStringAsync("unlimited/small", "v");
+        Assert.Single((await client.ListPageAsync(new("unlimited/", null, 10))).Entries);
+        Assert.Equal((refused, requests), (Admission.Refused, Admission.Requests.Count));
+
+        _others[0].Take(node.Engine.Options.MaxRequestBytes);
+        var large = client.SetBytesAsync("unlimited/large", new byte[100_000]);
+        await Poll.UntilAsync("it is refused", () => Admission.Refused > refused);
+        EndOverload();
+        await large.Soon();
+    }
+
+    [Fact]
+    public void A_client_whose_changes_fill_the_node_can_still_read()
+    {
+        using var admission = new Admission(new() { MaxRequests = 64 }, TimeProvider.System);
+        var client = new ClientId(null, "busy");
+        while (admission.TryEnter(0, client) is { } change) _others.Add(change);
+        using var read = admission.TryEnter(null, client);
+        Assert.Equal((64, true), (_others.Count, read is not null));
     }
 
     [Fact]

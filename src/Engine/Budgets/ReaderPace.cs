@@ -1,0 +1,65 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Engine;
+
+/// <summary>Tells a client that reads its responses slowly from one that has stopped reading.</summary>
+/// <remarks>
+/// A pending flush proves nothing. Linux wakes a sender only when a third of the socket's buffer is free, and that
+/// buffer grows to 4 MiB. So progress is measured by the bytes that the client has acknowledged.
+/// </remarks>
+public sealed class ReaderPace(Admission admission, LimitOptions limits, TimeProvider time)
+{
+    /// <summary>The socket option TCP_INFO of Linux, and the offset of tcpi_bytes_acked in its value.</summary>
+    private const int TcpInfo = 11, BytesAckedOffset = 120;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Returns the bytes that the other end of a connection has acknowledged so far.</summary>
+    /// <returns>Zero if that is unknown, as on other systems than Linux. A flush must then complete in time.</returns>
+    public static long AcknowledgedBytes(Socket? socket)
+    {
+        if (socket is null || !OperatingSystem.IsLinux()) return 0;
+        Span<byte> info = stackalloc byte[BytesAckedOffset + sizeof(long)];
+        try
+        {
+            var length = socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info);
+            return length == info.Length ? MemoryMarshal.Read<long>(info[BytesAckedOffset..]) : 0;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>
+    /// Waits for a flush as long as the client keeps reading: within each <see cref="Admission.SendTimeout"/>, it must
+    /// take what the minimum rate demands, or a whole chunk if it holds something that is scarce.
+    /// </summary>
+    /// <param name="acknowledged">Returns the <see cref="AcknowledgedBytes"/> of the connection.</param>
+    /// <param name="isScarce">Whether the response holds memory or a permit that others may soon need.</param>
+    /// <returns>True if the flush has ended, successfully or not; false if the client must be disconnected.</returns>
+    public async Task<bool> WaitAsync(Task flush, Func<long> acknowledged, Func<bool> isScarce)
+    {
+        while (!flush.IsCompleted)
+        {
+            var mustHurry = isScarce();
+            var timeout = admission.SendTimeout(mustHurry);
+            var atMinRate = (long)(timeout.TotalSeconds * limits.MinBytesPerSecond);
+            var goal = acknowledged()
+                + (mustHurry ? EngineLimits.SentAtATime : Math.Min(atMinRate, EngineLimits.SentAtATime));
+            var start = time.GetTimestamp();
+            while (true)
+            {
+                await flush.WaitAsync(timeout < CheckInterval ? timeout : CheckInterval, time).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+                // The clock is read first, so that a pause of this process cannot count against the client.
+                var isOver = time.GetElapsedTime(start) >= timeout;
+                if (flush.IsCompleted || acknowledged() >= goal) break;
+                if (isOver) return false;
+            }
+        }
+        return true;
+    }
+}
