@@ -275,7 +275,8 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             ?? throw new OrleansConfigurationException(
                 $"{_provider} has no nodes: add them to Nodes in its options, or call services.AddOrleansKvHttp.");
         http.Application = application;
-        if (options is not OrleansKvClusteringOptions) http.WhileBusy = ProviderDeadline.WhileBusy(services, http.Retry);
+        if (options is not OrleansKvClusteringOptions)
+            http.WhileBusy = ProviderDeadline.WhileBusy(services, http.Retry);
         try
         {
             return new(http, services.GetService<ILogger<HttpKeyValueClient>>());

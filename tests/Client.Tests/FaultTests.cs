@@ -69,7 +69,7 @@ public sealed class FaultTests
         var waiting = Enumerable.Range(0, 4).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToArray();
         foreach (var socket in waiting) _ = socket.ConnectAsync(listener.LocalEndPoint!);
         var options = new OrleansKvHttpOptions { Nodes = { $"{listener.LocalEndPoint}" }, LearnNodes = false };
-        options.Retry.FirstPause = options.Retry.LongestPause = 2 * options.Retry.Deadline; // no time for a second attempt
+        options.Retry.FirstPause = options.Retry.LongestPause = 2 * options.Retry.Deadline; // so, only one attempt
         using var client = new HttpKeyValueClient(options);
         var result = await client.TryClearAsync();
         foreach (var socket in waiting) socket.Dispose();

@@ -16,7 +16,8 @@ public sealed class HttpStopTests
     {
         using var folder = new TempFolder();
         var (name, address) = (NodeId.Parse("A"), new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
-        var options = new NodeOptions(name, folder.Path, new Dictionary<NodeId, NodeAddress> { [name] = address }, new());
+        var options = new NodeOptions(
+            name, folder.Path, new Dictionary<NodeId, NodeAddress> { [name] = address }, new());
         await using var replica = NodeEnvironment.NewReplica(
             options, RocksStore.Open(folder.Path, name), NullLoggerFactory.Instance, TimeProvider.System, _ => { });
         var (time, store) = (new FakeTimeProvider(), new HookedStore());

@@ -31,7 +31,7 @@ internal sealed class WaitingCall(long bytes, TimeSpan since, TimeSpan deadline,
 
     /// <summary>
     /// Whether an attempt that starts now is likely to be answered before the deadline. One that is cut off would turn
-    /// "not applied" into "unknown". The margin for a slow answer is another round trip, or the reserve if that is less.
+    /// "not applied" into "unknown". The margin for a slow answer is another round trip, but at most the reserve.
     /// </summary>
     public bool HasTime(TimeSpan now, TimeSpan roundTrip)
     {

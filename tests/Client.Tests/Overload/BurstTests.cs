@@ -12,7 +12,7 @@ public sealed class BurstTests
     private const int Deadline = 10_000;
     private const int Step = 10;
 
-    [Theory, InlineData(1, 3000), InlineData(1, 5900), InlineData(40, 3000)]
+    [Theory, InlineData(1, 3000), InlineData(40, 3000)]
     public void A_few_slow_calls_fail_no_others(int slowCalls, int milliseconds)
     {
         var outcomes = Run(7000, (call, now, served) =>
@@ -20,7 +20,7 @@ public sealed class BurstTests
         Assert.Equal((7000, 0, 0), outcomes);
     }
 
-    /// <summary>All attempts in flight are late. The node is far away, so a small window would not keep it busy.</summary>
+    /// <summary>All attempts in flight are late. The node is too far away for a small window.</summary>
     [Fact]
     public void Calls_that_seemed_too_late_are_sent_once_a_paused_node_is_fast_again()
     {

@@ -5,11 +5,11 @@ using Orleans.Configuration;
 
 namespace OrleansKv.Providers.Tests.Embedded;
 
-/// <summary>A silo whose thread pool is backed up. No other test can run meanwhile, since they share that pool.</summary>
+/// <summary>A silo whose thread pool is backed up. Other tests share that pool, so they must wait.</summary>
 [Tier(2), Collection(nameof(BusySiloTests)), CollectionDefinition(nameof(BusySiloTests), DisableParallelization = true)]
 public sealed class BusySiloTests
 {
-    /// <summary>Longer than the usual deadline of a call, and than the pause after which a node refuses changes.</summary>
+    /// <summary>Longer than the usual deadline of a call, and than a pause that makes a node refuse changes.</summary>
     private static readonly TimeSpan Backlog = TimeSpan.FromSeconds(10.5);
 
     [Fact]
