@@ -80,7 +80,7 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
     {
         var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
         if (await node.Engine.Readers.WaitAsync(
-            flush, () => ReaderPace.AcknowledgedBytes(socket), () => node.Admission.IsScarce(isListing: false)))
+            flush, () => TcpProgress.AcknowledgedBytes(socket), () => node.Admission.IsScarce(isListing: false)))
             return await flush;
         connection.Abort(); // ends the flush
         await flush;

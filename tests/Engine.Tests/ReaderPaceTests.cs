@@ -33,11 +33,11 @@ public sealed class ReaderPaceTests
         using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await client.ConnectAsync(listener.LocalEndpoint).Soon();
         using var server = await listener.AcceptSocketAsync().Soon();
-        var before = ReaderPace.AcknowledgedBytes(server);
+        var before = TcpProgress.AcknowledgedBytes(server);
         await server.SendAsync(new byte[1234]).Soon();
-        await Poll.UntilAsync("they are acknowledged", () => ReaderPace.AcknowledgedBytes(server) == before + 1234);
+        await Poll.UntilAsync("they are acknowledged", () => TcpProgress.AcknowledgedBytes(server) == before + 1234);
         server.Dispose();
-        Assert.Equal(0, ReaderPace.AcknowledgedBytes(server));
+        Assert.Equal(0, TcpProgress.AcknowledgedBytes(server));
     }
 
     /// <param name="acknowledged">Returns the bytes that the client has acknowledged after so many seconds.</param>

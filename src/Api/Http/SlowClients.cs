@@ -63,7 +63,7 @@ internal static class SlowClients
         var socket = context.Features.Get<IConnectionSocketFeature>()?.Socket;
         var readers = context.RequestServices.GetRequiredService<StoreEngine>().Readers;
         if (!await readers.WaitAsync(
-            flush, () => ReaderPace.AcknowledgedBytes(socket), () => RequestBudget.IsScarce(context)))
+            flush, () => TcpProgress.AcknowledgedBytes(socket), () => RequestBudget.IsScarce(context)))
         {
             context.Abort(); // ends the transfer as well
             throw new ClientGoneException(new TimeoutException());

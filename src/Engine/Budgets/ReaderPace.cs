@@ -1,6 +1,3 @@
-using System.Net.Sockets;
-using System.Runtime.InteropServices;
-
 namespace OrleansKv.Engine;
 
 /// <summary>Tells a client that reads its responses slowly from one that has stopped reading.</summary>
@@ -10,33 +7,16 @@ namespace OrleansKv.Engine;
 /// </remarks>
 public sealed class ReaderPace(Admission admission, LimitOptions limits, TimeProvider time)
 {
-    /// <summary>The socket option TCP_INFO of Linux, and the offset of tcpi_bytes_acked in its value.</summary>
-    private const int TcpInfo = 11, BytesAckedOffset = 120;
-
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
-
-    /// <summary>Returns the bytes that the other end of a connection has acknowledged so far.</summary>
-    /// <returns>Zero if that is unknown, as on other systems than Linux. A flush must then complete in time.</returns>
-    public static long AcknowledgedBytes(Socket? socket)
-    {
-        if (socket is null || !OperatingSystem.IsLinux()) return 0;
-        Span<byte> info = stackalloc byte[BytesAckedOffset + sizeof(long)];
-        try
-        {
-            var length = socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info);
-            return length == info.Length ? MemoryMarshal.Read<long>(info[BytesAckedOffset..]) : 0;
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            return 0;
-        }
-    }
 
     /// <summary>
     /// Waits for a flush as long as the client keeps reading: within each <see cref="Admission.SendTimeout"/>, it must
     /// take what the minimum rate demands, or a whole chunk if it holds something that is scarce.
     /// </summary>
-    /// <param name="acknowledged">Returns the <see cref="AcknowledgedBytes"/> of the connection.</param>
+    /// <param name="acknowledged">
+    /// Returns the bytes that the client has acknowledged so far, or zero if that is unknown. The flush itself must
+    /// then complete in time.
+    /// </param>
     /// <param name="isScarce">Whether the response holds memory or a permit that others may soon need.</param>
     /// <returns>True if the flush has ended, successfully or not; false if the client must be disconnected.</returns>
     public async Task<bool> WaitAsync(Task flush, Func<long> acknowledged, Func<bool> isScarce)
