@@ -29,9 +29,10 @@ internal sealed class OperationState<TReply>(
 
     /// <summary>
     /// Whether every attempt so far was turned away, as at a wrong address. A connection that times out is no such
-    /// sign: the first TLS handshake of a busy process can take that long.
+    /// sign: the first TLS handshake of a busy process can take that long. A caller without any patience still
+    /// gets one round only.
     /// </summary>
-    public bool OnlyRefused => _isUnreached && !_metConnectTimeout;
+    public bool OnlyRefused => _isUnreached && (!_metConnectTimeout || policy.RefusedPatience == TimeSpan.Zero);
 
     /// <summary>Whether this is a change whose outcome stays unknown unless a retry is answered.</summary>
     public bool IsInDoubt => _lost is not null;
@@ -100,7 +101,8 @@ internal sealed class OperationState<TReply>(
                 WaitFor(busy.RetryAfter);
                 return null;
             case Attempt<TReply>.Lost lost:
-                _isUnreached &= isForeign;
+                // A read that the deadline cut off after earlier connect timeouts was most likely still connecting.
+                _isUnreached &= isForeign || (isCut && _metConnectTimeout && !operation.IsChange);
                 WaitFor(lost.RetryAfter);
                 return NoteLoss(target, lost, isCut);
             default:

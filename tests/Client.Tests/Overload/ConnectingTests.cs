@@ -79,5 +79,29 @@ public sealed class ConnectingTests : IDisposable
         Assert.Equal(timesOut ? null : "unavailable", (await call.Soon()).Error);
     }
 
+    [Theory, InlineData(0, 1), InlineData(2, 5)]
+    public async Task A_read_at_an_address_that_drops_packets_is_reported_as_unreached(int patience, int expected)
+    {
+        var time = new FakeTimeProvider();
+        var policy = new RetryPolicy { RefusedPatience = TimeSpan.FromSeconds(patience) };
+        var (connectTimeout, attempts) = (TimeSpan.FromSeconds(2), 0);
+        var call = new RetryLoop<string>(policy, time, new UnshuffledRandom()).RunAsync<int>(
+            new("get", Repetition.Read), ["A"], (_, maxWait, _) =>
+            {
+                attempts++;
+                time.Advance(maxWait < connectTimeout ? maxWait : connectTimeout);
+                return Task.FromResult<Attempt<int>>(maxWait < connectTimeout
+                    ? new Attempt<int>.Lost("no answer")
+                    : new Attempt<int>.Refused("no connection") { Cause = FailureCause.ConnectTimeout });
+            }, default);
+        await Poll.UntilAsync("the call ends", () =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(50));
+            return call.IsCompleted;
+        });
+        Assert.True(Assert.IsType<RetryResult<int>.Unavailable>(await call).Unreached);
+        Assert.Equal(expected, attempts);
+    }
+
     private Server NodeAt(string scheme) => Server.FromAddress($"{scheme}://{_node.LocalEndpoint}")!;
 }
