@@ -49,10 +49,15 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
                     var key = candidate.Key;
                     var entry = candidate.Chosen ?? await context.ReadAsync(key, 0, ticket, cancellation);
                     if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
+                    if (entry is not null && (entry.IsTombstone || context.Cluster.StoreTime.IsDue(entry)))
+                        entry = null;
+
+                    // The token of a clear must not be past the key yet, or a watch that resumes there would skip it.
+                    if (entry is not null && await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } clear)
+                        yield return clear;
                     var done = cursor.Token.After;
                     cursor.Token = cursor.Token with { After = key.Text };
-                    if (entry is null or { IsTombstone: true } || context.Cluster.StoreTime.IsDue(entry)) continue;
-                    if (await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } clear) yield return clear;
+                    if (entry is null) continue;
                     foreach (var revision in cursor.RevisionsOf(key, entry, done)) yield return revision;
                     if (cursor.MustDeliver(key, entry)) yield return cursor.NewEvent(key, entry);
                 }

@@ -121,6 +121,22 @@ public sealed class ResumeTests : IAsyncLifetime
         Assert.Equal(30, rest.Delivered.TakeWhile(text => text != "Synced").Count());
     }
 
+    [Fact]
+    public async Task A_snapshot_that_is_interrupted_after_a_clear_still_delivers_the_key_that_revealed_it()
+    {
+        await _cluster.SetAsync("A", "a", "1");
+        var first = await FirstOfAsync(await Follower.OpenAsync(_cluster["A"], snapshot: true), WatchKind.Put);
+        await _cluster["A"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon();
+        await _cluster.SetAsync("A", "b", "2");
+        var clear = await FirstOfAsync(await Follower.OpenAsync(_cluster["A"], token: first.Token), WatchKind.Clear);
+        await using var rest = await Follower.StartAsync(_cluster["A"], token: clear.Token);
+        await rest.SeesAsync("Synced");
+        Assert.Contains("b=2", rest.Delivered.TakeWhile(text => text != "Synced"));
+
+        static Task<WatchEvent> FirstOfAsync(IAsyncEnumerable<WatchEvent> events, WatchKind kind) =>
+            events.FirstAsync(e => e.Kind == kind).AsTask().Soon();
+    }
+
     /// <summary>
     /// A snapshot that takes longer than tombstones are kept would otherwise have missed deletions, and begin again.
     /// </summary>
