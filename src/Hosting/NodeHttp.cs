@@ -22,6 +22,12 @@ internal sealed class NodeHttp : IAsyncDisposable
     /// </summary>
     private const int ConnectionsForCalls = 2048;
 
+    /// <summary>
+    /// The most milliseconds that a stop waits for the last operations, as with the default timing. Service managers
+    /// kill a node after a fixed time, so a slow download must not use up a longer one.
+    /// </summary>
+    private const int LongestLastOperation = 3500;
+
     /// <summary>How long batches and restores may still start operations when the node stops.</summary>
     private static readonly TimeSpan BatchGrace = TimeSpan.FromSeconds(2);
 
@@ -109,8 +115,8 @@ internal sealed class NodeHttp : IAsyncDisposable
             _ => _admission.IsStopping = true, null, BatchGrace, Timeout.InfiniteTimeSpan);
 
         // A transaction may spend one more round on its outcome.
-        var lastOperation = TimeSpan.FromMilliseconds(_options.Timing.Operation + _options.Timing.Round);
-        using var limit = new CancellationTokenSource(BatchGrace + lastOperation, _time);
+        var lastOperation = Math.Min(_options.Timing.Operation + _options.Timing.Round, LongestLastOperation);
+        using var limit = new CancellationTokenSource(BatchGrace + TimeSpan.FromMilliseconds(lastOperation), _time);
         await _app!.StopAsync(limit.Token);
     }
 

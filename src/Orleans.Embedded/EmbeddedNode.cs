@@ -47,7 +47,7 @@ internal sealed class EmbeddedNode(
     /// <summary>
     /// The longest wait for the node to close, in case its disk hangs. It includes 6.5 s for HTTP requests to finish.
     /// </summary>
-    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(12);
 
     private readonly OrleansKvEmbeddedOptions _options = given.Value;
     private readonly ILogger _log = logs.CreateLogger<EmbeddedNode>();

@@ -26,7 +26,7 @@ internal sealed class LocalCluster(Home home, ClusterFile file, TimeProvider tim
     public Home Home { get; } = home;
 
     /// <summary>How long a node may take to end before it is killed.</summary>
-    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     public IReadOnlyList<string> Names => [.. _file.Nodes.Keys];
 
