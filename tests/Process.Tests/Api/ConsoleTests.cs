@@ -101,6 +101,120 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task A_JSON_file_is_converted_as_by_kv_or_rejected_with_its_own_position()
+    {
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
+        var files = 0;
+        foreach (var (text, encoding) in new[]
+        {
+            ("\uFEFF{\"a\": 1.0}", Encoding.UTF8), ("\uFEFF{\"a\": \"ü\"}", Encoding.Unicode),
+            ("[1, 2]", Encoding.BigEndianUnicode),
+            ("// why\r\n{\"url\": \"http://a/*b*/\", /* c */ \"n\": [9007199254740993,],}", Encoding.UTF8),
+        })
+        {
+            await page.ClickAsync("button", "New key");
+            await page.ReplaceAsync("input[name=key]", $"saved/{files}");
+            var file = await SubmitAsync(encoding.GetBytes(text));
+            await page.SeesAsync("h1.key", $"saved/{files - 1}");
+            await kv.OkAsync($"set by-kv @{file} --type application/json");
+            Assert.Equal(await kv.OkAsync("get by-kv"), await kv.OkAsync($"get saved/{files - 1}"));
+        }
+        await page.ClickAsync("button", "New key");
+        await page.ReplaceAsync("input[name=key]", "saved/wrong");
+        foreach (var (text, why) in new[]
+        {
+            ("{\"a\": x}", "found x at line 1, column 7"), ("// c\n[1\n 2]", "found 2 at line 3, column 2"),
+            ("1,\"ttl\":5", "expected the end"), ("# c\na: 1", "YAML"), ("[\"\u00fc\"]", "not valid UTF-8"),
+            (new string('[', 1001) + new string(']', 1001), "nested deeper"), ("", "it is empty"),
+        })
+        {
+            await SubmitAsync(Encoding.Latin1.GetBytes(text));
+            await page.SeesAsync(".failure", why);
+        }
+        Assert.Equal(2, (await kv.RunAsync("get saved/wrong")).Code);
+
+        async Task<string> SubmitAsync(byte[] content)
+        {
+            var file = Path.Combine(kv.Home, $"saved{files++}.json");
+            await File.WriteAllBytesAsync(file, content);
+            await page.ChooseAsync("input[name=file]", file);
+            await page.ClickAsync("button", "Create");
+            return file;
+        }
+    }
+
+    [ChromiumFact]
+    public async Task The_syntax_check_agrees_with_the_parser_of_the_browser_on_random_text()
+    {
+        await using var page = await Browser.OpenAsync(ConsoleOf("A"));
+        await page.SeesAsync(".views a");
+        Assert.Equal("", await page.EvaluateAsync("""
+            import('/_/ui/syntax.js').then(({ syntaxError }) => {
+              const parts = [...'{}[][],,:: \n1"\\-', '"a"', '"a":', '"\\""', 'null', '1e+5', '01', '/**/', '\u00a0'];
+              let seed = 1;
+              const below = limit => (seed = seed * 48271 % 2147483647) % limit;
+              const parses = text => { try { JSON.parse(text); return true; } catch { return false; } };
+              const valid = ['{', '"a":', '[', '1', ',', '{', '}', ']', ',', '"b"', ':', '[', ']', '}'];
+              return Array.from({ length: 10000 },
+                () => valid.toSpliced(below(15), below(3) ** 3, ...Array.from({ length: below(3) },
+                  () => parts[below(parts.length)])).join(''))
+                .filter(text => parses(text) !== (syntaxError(text) === null)).slice(0, 5).join('\n');
+            })
+            """));
+    }
+
+    [ChromiumFact]
+    public async Task An_unsaved_edit_is_discarded_only_if_the_user_agrees()
+    {
+        await kv.OkAsync("mset draft-a old draft-b other");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
+        await page.SeesAsync("[role=treeitem]", "draft-a");
+        await EditAsync(page, "draft-a");
+        await page.ReplaceAsync("textarea", "unsaved");
+        Func<Task>[] waysOut =
+        [
+            () => page.ClickAsync("[role=treeitem]", "draft-b"), () => page.ClickAsync("[role=treeitem]", "draft-a"),
+            () => page.ClickAsync("button", "New key"), () => page.ClickAsync("button", "Delete keys"),
+            () => page.ClickAsync(".views a", "Cluster"), () => page.RunAsync("history.back()"),
+        ];
+        foreach (var leave in waysOut)
+        {
+            await leave();
+            await page.ClickAsync("dialog button", "Keep editing");
+            await Poll.UntilAsync(
+                "the address is that of the edited key",
+                async () => await page.EvaluateAsync("document.querySelector('dialog') ? '' : location.hash")
+                    == "#/keys/draft-a");
+            await page.SeesAsync("textarea", "unsaved");
+        }
+        Assert.True(await page.AsksBeforeReloadAsync());
+        await page.ClickAsync("[role=treeitem]", "draft-b");
+        await page.ClickAsync("dialog button", "Discard");
+        await page.SeesAsync("pre.value", "other");
+
+        await page.ClickAsync("button", "New key");
+        await page.ReplaceAsync("textarea", "unsaved");
+        await page.ClickAsync(".views a", "Watch");
+        await page.ClickAsync("dialog button", "Discard");
+        await page.SeesAsync(".watch", "Watching.");
+
+        await EditAsync(page, "draft-a");
+        await page.SeesAsync("textarea", "old");
+        Assert.False(await page.AsksBeforeReloadAsync());
+    }
+
+    [ChromiumFact]
+    public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
+    {
+        await kv.OkAsync("history keep sized/ --count 5");
+        foreach (var value in new[] { "first", "second" }) await kv.OkAsync($"set sized/key {value}");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/sized/key");
+        await page.SeesAsync(".facts", "Value size6 B");
+        await page.SeesAsync(".legend", "Sizes include the names of keys and their histories.");
+        await page.SeesAsync("[data-path='sized/key'] small[title^='Name 9 B, value 6 B, history ']");
+    }
+
+    [ChromiumFact]
     public async Task The_type_of_a_new_value_follows_what_is_typed()
     {
         await using var page = await Browser.OpenAsync(ConsoleOf("B"));

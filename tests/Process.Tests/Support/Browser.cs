@@ -116,6 +116,31 @@ internal sealed class Browser : IAsyncDisposable
     /// <summary>Runs a script in the page.</summary>
     public Task RunAsync(string script) => CallAsync("Runtime.evaluate", new { expression = script });
 
+    /// <summary>Runs an expression in the page, and waits for its result if it is a promise.</summary>
+    public async Task<string> EvaluateAsync(string expression)
+    {
+        var answer = await CallAsync("Runtime.evaluate", new { expression, awaitPromise = true, returnByValue = true });
+        return answer.TryGetProperty("exceptionDetails", out var failure)
+            ? throw new InvalidOperationException($"{failure}")
+            : $"{answer.GetProperty("result").GetProperty("value")}";
+    }
+
+    /// <summary>Reloads the page, unless the browser asks first; then it stays.</summary>
+    /// <returns>Whether the browser asked.</returns>
+    public async Task<bool> AsksBeforeReloadAsync()
+    {
+        await CallAsync("Page.enable", new { });
+        await SendAsync("Page.reload", new { });
+        while (true)
+        {
+            if (!(await ReceiveAsync().Soon()).TryGetProperty("method", out var method)) continue;
+            if (method.ValueEquals("Page.frameNavigated")) return false;
+            if (!method.ValueEquals("Page.javascriptDialogOpening")) continue;
+            await CallAsync("Page.handleJavaScriptDialog", new { accept = false });
+            return true;
+        }
+    }
+
     /// <summary>Changes the end of the address.</summary>
     public Task GoToAsync(string fragment) => RunAsync($"location.hash = {JsonSerializer.Serialize(fragment)}");
 
@@ -192,17 +217,23 @@ internal sealed class Browser : IAsyncDisposable
     /// <summary>One call at a time; what the browser reports in between is of no interest.</summary>
     private async Task<JsonElement> CallAsync(string method, object parameters)
     {
-        var call = new { id = ++_calls, method, @params = parameters };
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(call);
-        await _socket.SendAsync(bytes, WebSocketMessageType.Text, true, default).Soon();
+        var call = await SendAsync(method, parameters);
         while (true)
         {
             var message = await ReceiveAsync().Soon();
-            if (!message.TryGetProperty("id", out var id) || id.GetInt32() != call.id) continue;
+            if (!message.TryGetProperty("id", out var id) || id.GetInt32() != call) continue;
             return message.TryGetProperty("result", out var result)
                 ? result
                 : throw new InvalidOperationException($"{method}: {message}");
         }
+    }
+
+    /// <returns>The id of the call.</returns>
+    private async Task<int> SendAsync(string method, object parameters)
+    {
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(new { id = ++_calls, method, @params = parameters });
+        await _socket.SendAsync(bytes, WebSocketMessageType.Text, true, default).Soon();
+        return _calls;
     }
 
     private async Task<JsonElement> ReceiveAsync()

@@ -2,6 +2,7 @@
 
 import { application, send } from './api.js';
 import { el } from './dom.js';
+import { mayLeave } from './unsaved.js';
 
 /** Adds the choice to the bar, if there is one to make. */
 export async function offerApplications(place) {
@@ -20,7 +21,8 @@ export async function offerApplications(place) {
   choice.value = application ?? '';
   place.append(choice);
 
-  function choose() {
-    location.href = `${location.pathname}${choice.value ? `?application=${choice.value}` : ''}#/keys`;
+  async function choose() {
+    if (!await mayLeave()) choice.value = application ?? '';
+    else location.href = `${location.pathname}${choice.value ? `?application=${choice.value}` : ''}#/keys`;
   }
 }

@@ -6,8 +6,10 @@ import { collectionError } from './collection.js';
 import { el } from './dom.js';
 import { jsonError } from './json.js';
 import { Refusal, run } from './message.js';
+import { checkJson, standardJson, syntaxError } from './syntax.js';
 import { count } from './text.js';
 import { secondsLeft, ttlFields } from './ttl.js';
+import { guardEdit, mayLeave, releaseEdit } from './unsaved.js';
 import { editable, readValue, showValue } from './value.js';
 
 const JSON_TYPE = 'application/json';
@@ -32,6 +34,7 @@ export function showCreation(place, prefix, created, close) {
     await send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
       body, headers: { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': id },
     });
+    releaseEdit();
     created(name.value);
   };
   const exists = error => {
@@ -41,10 +44,16 @@ export function showCreation(place, prefix, created, close) {
         ', or choose another name.')));
     return true;
   };
+  const back = async event => {
+    event.preventDefault();
+    if (!await mayLeave()) return;
+    close();
+    location.hash = '#/keys';
+  };
   place.turn = {};
   place.replaceChildren(
     el('header', {},
-      el('a', { class: 'back', href: '#/keys', onclick: close }, '‹ All keys'),
+      el('a', { class: 'back', href: '#/keys', onclick: back }, '‹ All keys'),
       el('h1', {}, 'New key')),
     form({
       fields: [el('label', { class: 'field' }, 'Key', name), ...fields.elements, expiry.element],
@@ -55,8 +64,12 @@ export function showCreation(place, prefix, created, close) {
   name.focus();
 }
 
-/** @param close shows the value again, whether it was saved or not. */
-export function showEditor(place, value, close) {
+/** @param showAgain shows the value again, whether it was saved or not. */
+export function showEditor(place, value, showAgain) {
+  const close = () => {
+    releaseEdit();
+    return showAgain();
+  };
   const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');
   let [base, id, ttl] = [value, newId(), null];
@@ -95,6 +108,8 @@ export function showEditor(place, value, close) {
 export function request({ data, type }) {
   const error = collectionError(type, data);
   if (error) throw new Refusal(error);
+  // The node's positions would count the envelope too.
+  if (isJson(type)) checkJson(data);
   // An envelope: the node checks it, and stores the exact text of the value.
   return { body: new Blob(isJson(type) ? ['{"value":', data, '}'] : [data]), type };
 }
@@ -116,7 +131,7 @@ function conflict(base, current, discard, overwrite) {
 }
 
 function form({ fields, message, label, close, changed, submit, hint }) {
-  return el('form', {
+  return guardEdit(el('form', {
     class: 'editor',
     oninput: changed,
     onsubmit: event => { event.preventDefault(); submit(event.currentTarget); },
@@ -126,7 +141,7 @@ function form({ fields, message, label, close, changed, submit, hint }) {
   }, fields, message, el('div', { class: 'actions' },
     el('button', { type: 'submit', class: 'main' }, label),
     el('button', { type: 'button', onclick: close }, 'Cancel'),
-    hint && el('span', { class: 'hint' }, hint)));
+    hint && el('span', { class: 'hint' }, hint))));
 }
 
 /** Text that was not meant as JSON is rarely a valid object or array. */
@@ -157,7 +172,10 @@ function valueFields({ type, text, data, isNew = false }) {
     ],
     focus: () => (text === null ? file : area).focus(),
     read: async () => {
-      if (file.files[0]) return { data: new Uint8Array(await file.files[0].arrayBuffer()), type: kind.value };
+      if (file.files[0]) {
+        const saved = new Uint8Array(await file.files[0].arrayBuffer());
+        return { data: isJson(kind.value) ? standardJson(saved) : saved, type: kind.value };
+      }
       const isKept = data && area.value === shown;
       return { data: isKept ? data : new TextEncoder().encode(area.value.replaceAll('\n', breaks)), type: kind.value };
     },
@@ -175,7 +193,7 @@ function valueFields({ type, text, data, isNew = false }) {
   }
 
   function check() {
-    const error = isJson(kind.value) && !area.disabled && text !== null ? jsonError(area.value) : null;
+    const error = isJson(kind.value) && !area.disabled && text !== null ? syntaxError(area.value) : null;
     area.setCustomValidity(error ? `This is not JSON: ${error}. Correct it, or choose the type text/plain.` : '');
   }
 }

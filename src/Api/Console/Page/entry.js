@@ -62,7 +62,7 @@ function entry(value, context) {
   return [
     lock ? showLock(lock) : '',
     el('dl', { class: 'facts' },
-      fact('Type', value.type), fact('Size', bytes(value.data.length)), fact('Revision', count(value.revision)),
+      fact('Type', value.type), fact('Value size', bytes(value.data.length)), fact('Revision', count(value.revision)),
       el('div', {}, el('dt', {}, 'Expires'), expiry)),
     actions, message, showValue(value),
   ];
@@ -78,7 +78,7 @@ function lockEntry(value, lock, context) {
   followLock(value.key, lock, actions, context);
   return [
     showLock(lock),
-    el('dl', { class: 'facts' }, fact('Type', value.type), fact('Size', bytes(value.data.length)),
+    el('dl', { class: 'facts' }, fact('Type', value.type), fact('Value size', bytes(value.data.length)),
       fact('Expires', 'When it is no longer renewed')),
     actions, message, showValue(value),
   ];

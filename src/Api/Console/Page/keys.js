@@ -7,6 +7,7 @@ import { el } from './dom.js';
 import { showEntry } from './entry.js';
 import { prefixOf } from './text.js';
 import { Tree } from './tree.js';
+import { mayLeave } from './unsaved.js';
 
 const TYPING = 250;
 
@@ -26,7 +27,8 @@ export function showKeys(main, key, signal) {
         el('button', { onclick: () => tree.show(), title: 'List the keys again' }, 'Refresh'),
         el('button', { onclick: remove }, 'Delete keys'),
         add),
-      tree.element),
+      tree.element,
+      el('small', { class: 'legend' }, 'Sizes include the names of keys and their histories.')),
     detail);
   main.append(view);
   tree.show();
@@ -36,7 +38,8 @@ export function showKeys(main, key, signal) {
   return update;
 
   /** The address may be that of the key already, while a form covers it. */
-  function open(name) {
+  async function open(name) {
+    if (!await mayLeave()) return;
     if (location.hash === keyAddress(name)) update(name);
     else location.hash = keyAddress(name);
   }
@@ -56,14 +59,16 @@ export function showKeys(main, key, signal) {
     typing = setTimeout(() => tree.show({ prefix: prefixOf(prefix.value), contains: part.value }), TYPING);
   }
 
-  function remove() {
+  async function remove() {
+    if (!await mayLeave()) return;
     view.dataset.shows = 'detail';
     tree.select(null);
     // A delete ignores the search, so it must not offer a folder of which the tree shows only a part.
     showDeletion(detail, part.value ? '' : tree.folder, () => tree.show(), () => update(shown));
   }
 
-  function create() {
+  async function create() {
+    if (!await mayLeave()) return;
     view.dataset.shows = 'detail';
     tree.select(null);
     const created = name => {

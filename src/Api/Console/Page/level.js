@@ -25,7 +25,7 @@ export class Sizes {
   #query;
   #last = null;
 
-  /** @param show gets `{ name, folder, keys, bytes }`, and whether these are final. */
+  /** @param show gets `{ name, folder, keys, bytes, historyBytes }`, and whether these are final. */
   constructor(query, cursor, lastName, show) {
     this.#query = { ...query, cursor, sizes: true, limit: ROWS + 1 };
     Object.assign(this, { lastName, show, isDone: false });
@@ -47,6 +47,7 @@ export class Sizes {
     if (last?.name === entry.name) {
       last.keys += entry.keys;
       last.bytes += entry.bytes;
+      last.historyBytes = (last.historyBytes ?? 0) + (entry.historyBytes ?? 0);
       return;
     }
     if (last) this.show(last, true);

@@ -6,13 +6,16 @@ import { el, setText } from './dom.js';
 import { showKeys } from './keys.js';
 import { authorization, isSignedIn, signIn, signOut } from './session.js';
 import { follow, onStatus } from './status.js';
+import { hasUnsavedEdit, mayLeave } from './unsaved.js';
 import { showWatch } from './watch.js';
 
 const views = { '': ['Cluster', showCluster], keys: ['Keys', showKeys], watch: ['Watch', showWatch] };
 const main = document.getElementById('main');
 let current = null;
+let shownAddress = null;
 
 function route() {
+  shownAddress = location.href;
   const [, name = '', rest = ''] = /^#\/(\w*)\/?(.*)$/s.exec(location.hash) ?? [];
   const [title, show] = views[name] ?? views[''];
   if (current?.show === show && current.update) {
@@ -53,7 +56,7 @@ function showNodes({ nodes, self }) {
         href: `//${node.http}/_/ui${location.search}${location.hash}`, title: `Open the console of node ${node.name}`,
         'data-node': node.name, class: node.state === 'down' ? 'gone' : null,
       }, node.name)),
-    isSignedIn() ? el('button', { class: 'quiet', onclick: signOut }, 'Sign out') : '');
+    isSignedIn() ? el('button', { class: 'quiet', onclick: leaveAndSignOut }, 'Sign out') : '');
 }
 
 function showNotice({ error, nodes, self }) {
@@ -70,11 +73,20 @@ function showNotice({ error, nodes, self }) {
   }
 }
 
+async function leaveAndSignOut() {
+  if (await mayLeave()) signOut();
+}
+
 async function signInAndReload() {
   if (await signIn(null, authorization().Authorization)) location.reload();
 }
 
-addEventListener('hashchange', () => {
+addEventListener('hashchange', async () => {
+  if (hasUnsavedEdit() && !await mayLeave()) {
+    // A change of the address, as by the Back button, cannot be prevented but only undone.
+    if (location.href !== shownAddress) history.pushState(null, '', shownAddress);
+    return;
+  }
   for (const link of document.querySelectorAll('#nodes a')) link.hash = location.hash;
   route();
 });

@@ -87,8 +87,11 @@ export class Tree {
   /** Fills in the sizes of the rows. @returns an item that appears if that takes long or fails, to continue it. */
   #measure(rows, query, cursor, depth, signal) {
     const labels = new Map(rows.map(row => [row.dataset.path, row.querySelector('small')]));
-    const sizes = new Sizes(query, cursor, rows.at(-1).dataset.path, (entry, isFinal) => labels.get(entry.name)
-      ?.replaceChildren(isFinal ? '' : '≥ ', entry.folder ? `${keyCount(entry.keys)} · ` : '', bytes(entry.bytes)));
+    const sizes = new Sizes(query, cursor, rows.at(-1).dataset.path, (entry, isFinal) => {
+      const label = labels.get(entry.name);
+      label?.replaceChildren(isFinal ? '' : '≥ ', entry.folder ? `${keyCount(entry.keys)} · ` : '', bytes(entry.bytes));
+      label?.setAttribute('title', partsOf(entry));
+    });
     const item = this.#button('', depth);
     item.load = async (pages = Infinity) => {
       item.hidden = true;
@@ -184,6 +187,14 @@ export class Tree {
     const first = items.find(item => item.ariaSelected === 'true') ?? items[0];
     if (first) first.tabIndex = 0;
   }
+}
+
+/** What the size of a key or folder consists of: it is more than that of the values. */
+function partsOf({ name, folder, bytes: total, historyBytes = 0 }) {
+  const [current, nameBytes] = [total - historyBytes, new TextEncoder().encode(name).length];
+  const parts = folder ? `Names and values ${bytes(current)}`
+    : `Name ${bytes(nameBytes)}, value ${bytes(Math.max(0, current - nameBytes))}`;
+  return historyBytes > 0 ? `${parts}, history ${bytes(historyBytes)}` : parts;
 }
 
 const note = text => el('li', { class: 'note' }, text);

@@ -1,0 +1,45 @@
+// Protects an edit that is not saved yet: the page asks before it replaces the form, the browser before it unloads.
+
+import { openDialog } from './dialog.js';
+import { el } from './dom.js';
+
+/** The form that is being edited, and its initial contents; null if there is none. */
+let guarded = null;
+
+/** The open question, which is shared by everything that waits for its answer. */
+let question = null;
+
+const contentsOf = form => JSON.stringify(
+  Array.from(form.querySelectorAll('input, textarea, select'), field => [field.value, field.checked]));
+
+export const hasUnsavedEdit = () => Boolean(guarded?.form.isConnected) && contentsOf(guarded.form) !== guarded.initial;
+
+/** Counts any later difference in the fields of the form as an unsaved edit. */
+export function guardEdit(form) {
+  guarded = { form, initial: contentsOf(form) };
+  return form;
+}
+
+/** Ends the protection, because the edit was saved or deliberately discarded. */
+export function releaseEdit() {
+  guarded = null;
+}
+
+/** @returns whether the form may be replaced: it has no unsaved edit, or the user has agreed to discard it. */
+export async function mayLeave() {
+  if (!hasUnsavedEdit()) return true;
+  question ??= openDialog({
+    title: 'Discard your changes?',
+    content: el('p', {}, 'Your changes have not been saved.'),
+    action: 'Discard',
+    danger: true,
+    cancel: 'Keep editing',
+  }).finally(() => { question = null; });
+  const isDiscarded = await question;
+  if (isDiscarded) releaseEdit();
+  return isDiscarded;
+}
+
+addEventListener('beforeunload', event => {
+  if (hasUnsavedEdit()) event.preventDefault();
+});
