@@ -27,7 +27,8 @@ internal static class ApiLimitsFile
         }
         catch (JsonException e)
         {
-            throw new StartException($"the limits in the cluster file are not valid: {e.Message}", e);
+            throw new StartException(
+                $"the limits in the cluster file are not valid: {JsonErrors.ReasonAndMember(e)}", e);
         }
     }
 }

@@ -14,6 +14,10 @@ internal abstract partial record BulkFormat
         + "value, .env and .properties files, 'etcdctl get \"\" --prefix -w json' and 'consul kv export'. "
         + "'kv set KEY @FILE' stores a whole file as one value.";
 
+    private const string Yaml =
+        "YAML, which 'kv import' does not read. 'kv set KEY @FILE' stores it as one value. To store each setting as "
+        + "a key, convert the file to JSON, for example with yq, and import the result.";
+
     /// <summary>
     /// The top-level property names that suggest a JSON object is meant as an entry or as another store's dump.
     /// </summary>
@@ -26,25 +30,26 @@ internal abstract partial record BulkFormat
     /// <param name="isWhole">Whether these bytes are the entire file.</param>
     /// <param name="isFull">Whether the read-ahead limit is reached, so that the format must be decided now.</param>
     /// <param name="name">The name of the file: nothing else tells .properties from .env.</param>
+    /// <param name="decoders">The shell commands that would turn the file into these bytes, for advice.</param>
     /// <returns>The format; null if more bytes are needed to decide.</returns>
     /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
-    public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name)
+    public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name, string[] decoders)
     {
         if (ForeignFiles.Describe(head, "import") is { } what) throw Refused(what);
         if (head.StartsWith("OKVBAK"u8) || head.IndexOf("\nOKVBAK\r\n"u8) > 0)
             throw Refused("a backup: 'kv restore' reads it.");
         var text = Encoding.Latin1.GetString(head);
-        if (JsonStart().IsMatch(text)) return OfJson(head, isWhole, isFull);
+        if (JsonStart().IsMatch(text)) return OfJson(head, isWhole, isFull, decoders);
         if (PropertiesName().IsMatch(name ?? "") && !text.StartsWith('<')) return new Properties();
         var lines = text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None);
-        return OfLines(isWhole || isFull ? lines : lines[..^1], isLast: isWhole || isFull);
+        return OfLines(isWhole || isFull ? lines : lines[..^1], isLast: isWhole || isFull, name);
     }
 
     /// <summary>
     /// Checks that JSON input consists of entries; returns null if more bytes are needed. An ordinary JSON document is
     /// refused here with advice, instead of being rejected later as a bad line.
     /// </summary>
-    private static Json? OfJson(ReadOnlySpan<byte> head, bool isWhole, bool isFull)
+    private static Json? OfJson(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string[] decoders)
     {
         var lenient = new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
         var reader = new Utf8JsonReader(head, isWhole, new(lenient));
@@ -65,18 +70,15 @@ internal abstract partial record BulkFormat
         }
         if (!isWhole && !isFull) return null;
         throw Refused(names is ["action", "node"]
-            ? "an answer of the v2 API of etcd: use \"jq -c '.. | objects | select(.value) | {key, value, contentType: "
-                + "\\\"text/plain\\\"}' FILE | kv import -\"."
-            : "one JSON document, such as a settings file, and has no entries with \"key\" and \"value\". "
-                + "'kv set config/ @FILE' stores it for the configuration provider; "
-                + "\"jq -c 'to_entries[]' FILE | kv import -\" stores each member as a key.");
+            ? DocumentAdvice.OfEtcdV2(decoders)
+            : DocumentAdvice.OfSettings(head, isWhole, decoders));
     }
 
     /// <summary>
     /// Detects the format from the first recognizable line, since a title or a message may precede it. Returns null if
     /// more lines are needed.
     /// </summary>
-    private static BulkFormat? OfLines(string[] lines, bool isLast)
+    private static BulkFormat? OfLines(string[] lines, bool isLast, string? name)
     {
         var (separator, others, assignments) = (default(char?), new List<string>(), 0);
         foreach (var (index, line) in lines.Index())
@@ -93,16 +95,29 @@ internal abstract partial record BulkFormat
         if (!isLast) return null;
         if (others.Count == 0 && assignments == 0 && separator is null)
             return lines.All(string.IsNullOrWhiteSpace) ? new Json() : new Env();
+        if (IsYaml(lines, name)) throw Refused(Yaml);
         if (assignments > others.Count && !others.Any(line => line.StartsWith('['))) return new Env();
         throw Refused(others switch
         {
             [var first, ..] when Command().IsMatch(first) => "a script of commands: 'kv < FILE' runs it.",
             [['[', ..] or ['<', ..] or "---", ..] => $"a settings file or another document. {Formats}",
-            [var first, ..] when first.AsSpan().ContainsAny(",;\t") && !first.Contains('\0') =>
+            [var first, ..] when first.AsSpan().IndexOfAny(",;\t|") is >= 0 and var at && !first.Contains('\0') =>
                 "a table without the columns key and value: add a header, or rename the columns in it, as in "
-                + $"'key,value'. Its first line begins '{TextDecoder.Show(first[..Math.Min(first.Length, 60)])}'.",
+                + (first[at] == '\t' ? "'key' and 'value' with a tab between them" : $"'key{first[at]}value'")
+                + $". Its first line begins '{TextDecoder.Show(first[..Math.Min(first.Length, 60)])}'.",
             _ => $"not in a known format. {Formats}",
         });
+    }
+
+    /// <summary>
+    /// Judges by the lines that are not indented, because the others may be any text inside a value, even A=1.
+    /// </summary>
+    private static bool IsYaml(string[] lines, string? name)
+    {
+        string[] outer = [.. lines.Where(line => line is [> ' ' and not '#', ..])];
+        return !outer.Any(EnvEntries.IsAssignment)
+            && (YamlName().IsMatch(name ?? "")
+                || (outer is [[not ('[' or '<'), ..], ..] && outer.Count(YamlText.IsYaml) * 2 > outer.Length));
     }
 
     private static CliException Refused(string what) => CliException.Usage($"The file is {what}");
@@ -125,6 +140,9 @@ internal abstract partial record BulkFormat
 
     [GeneratedRegex(@"\.properties(\.gz)?$", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
     private static partial Regex PropertiesName();
+
+    [GeneratedRegex(@"\.ya?ml(\.gz)?$", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    private static partial Regex YamlName();
 
     private sealed record Json : BulkFormat
     {

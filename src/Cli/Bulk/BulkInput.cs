@@ -20,24 +20,9 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
 
     /// <param name="notes">Receives messages for the user about how the file is interpreted.</param>
     /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
-    public static async Task<BulkInput> OpenAsync(
-        Stream stream, string? name, TextWriter notes, CancellationToken cancellation)
-    {
-        var pipe = PipeReader.Create(stream);
-        var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
-        var mark = read.Buffer.Slice(0, Math.Min(MarkBytes, read.Buffer.Length)).ToArray();
-        pipe.AdvanceTo(read.Buffer.GetPosition(mark is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0));
-        if (mark is [0x1F, 0x8B, ..])
-            return await OpenAsync(
-                new GZipStream(pipe.AsStream(), CompressionMode.Decompress), name, notes, cancellation);
-        var encoding = EncodingOf(mark);
-        if (encoding is not null)
-        {
-            var utf8 = Encoding.CreateTranscodingStream(pipe.AsStream(), encoding, new UTF8Encoding(false));
-            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, name, notes, cancellation);
-        }
-        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], name, notes, cancellation);
-    }
+    public static Task<BulkInput> OpenAsync(
+        Stream stream, string? name, TextWriter notes, CancellationToken cancellation) =>
+        DecodeAsync(stream, name, [], notes, cancellation);
 
     public ValueTask DisposeAsync()
     {
@@ -45,19 +30,48 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
         return text.DisposeAsync();
     }
 
+    /// <param name="decoders">The shell commands that would turn the file into this stream, for advice.</param>
+    private static async Task<BulkInput> DecodeAsync(
+        Stream stream, string? name, string[] decoders, TextWriter notes, CancellationToken cancellation)
+    {
+        var pipe = PipeReader.Create(stream);
+        var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
+        var mark = read.Buffer.Slice(0, Math.Min(MarkBytes, read.Buffer.Length)).ToArray();
+        pipe.AdvanceTo(read.Buffer.GetPosition(mark is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0));
+        if (mark is [0x1F, 0x8B, ..])
+            return await DecodeAsync(
+                new GZipStream(pipe.AsStream(), CompressionMode.Decompress), name, [.. decoders, "gunzip"], notes,
+                cancellation);
+        var encoding = EncodingOf(mark);
+        if (encoding is not null)
+        {
+            var utf8 = Encoding.CreateTranscodingStream(pipe.AsStream(), encoding, new UTF8Encoding(false));
+            var source = mark switch
+            {
+                [0, ..] => "utf-16be",
+                [< 0xFE, ..] => "utf-16le",
+                _ => encoding is UTF32Encoding ? "utf-32" : "utf-16",
+            };
+            decoders = [.. decoders, $"iconv -f {source} -t utf-8"];
+            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, name, decoders, notes, cancellation);
+        }
+        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], name, decoders, notes, cancellation);
+    }
+
     /// <summary>
     /// Detects the format and opens its reader. Reads no more than necessary, so that slow input is imported as it
     /// arrives.
     /// </summary>
     private static async Task<BulkInput> OpenTextAsync(
-        PipeReader pipe, bool isUtf8, string? name, TextWriter notes, CancellationToken cancellation)
+        PipeReader pipe, bool isUtf8, string? name, string[] decoders, TextWriter notes, CancellationToken cancellation)
     {
         while (true)
         {
             var read = await pipe.ReadAsync(cancellation);
             var skipped = read.Buffer.FirstSpan is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0; // that of UTF-16, converted
             var head = read.Buffer.Slice(skipped);
-            var format = BulkFormat.Of(head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes, name);
+            var format = BulkFormat.Of(
+                head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes, name, decoders);
             pipe.AdvanceTo(head.Start, format is null ? head.End : head.Start);
             if (format is null) continue;
             var text = pipe.AsStream();

@@ -28,6 +28,17 @@ internal static class BulkLine
     private const string MayBeBase64 =
         "The value looks like base64, but is not decoded; if the file is from Consul, add \"flags\": 0 to its entries";
 
+    /// <summary>
+    /// The warning for a string that keeps its quotes. An export writes JSON strings this way, so it is shown once.
+    /// </summary>
+    public const string KeepsQuotes =
+        "Strings without \"contentType\" are stored as JSON, so 'kv get' prints their quotes. To store text, add "
+        + "\"contentType\": \"text/plain\" to each entry. The first such key";
+
+    private const string EncodedTwice =
+        "The value is a string that contains JSON, so it is stored encoded twice; write the JSON without quotes "
+        + "around it, or set \"contentType\": \"text/plain\"";
+
     private const string NotUnicode = "a string is not Unicode (an unpaired surrogate)";
 
     private static readonly HashSet<string> Members =
@@ -54,7 +65,8 @@ internal static class BulkLine
             var value = ContentOf(members).ToValue();
             return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")))
             {
-                Warnings = DumpEntry.IsAmbiguous(document.RootElement, origin) ? [MayBeBase64] : [],
+                Warnings = DumpEntry.IsAmbiguous(document.RootElement, origin) ? [MayBeBase64]
+                    : WarningOfString(members, value) is { } warning ? [warning] : [],
             };
         }
         catch (CliException e)
@@ -90,6 +102,18 @@ internal static class BulkLine
         {
             throw new FormatException(e.Message);
         }
+    }
+
+    /// <summary>Warns about a JSON string that may be meant as text, or as the JSON that it contains.</summary>
+    private static string? WarningOfString(Dictionary<string, JsonElement> members, Value value)
+    {
+        // A node's response describes exactly what was stored.
+        if (!ValueJson.IsJson(value.ContentType) || members.ContainsKey("revision") || members.ContainsKey("encoding")
+            || !members.TryGetValue("value", out var given) || given.ValueKind != JsonValueKind.String) return null;
+        if (Decode(given, null) is { } text
+            && text.AsSpan().TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'"', ..]
+            && ValueJson.IsWellFormed(text)) return EncodedTwice;
+        return Text(members, "contentType") is null ? KeepsQuotes : null;
     }
 
     /// <summary>The key of a line that was rejected; null if it has none that can be read.</summary>
@@ -137,7 +161,7 @@ internal static class BulkLine
     private static FormatException Unknown(string name) => new($"unknown member \"{name}\": " + name switch
     {
         "ttl" => "give the time of expiry, such as \"expiresAt\": \"2030-01-31T12:00:00Z\"",
-        "keys" => "this is a page of a listing; 'kv export' writes lines",
+        "keys" => "a page of a listing is imported only as the node returns it, and not inside an array",
         "event" => "this is an event of a watch; 'kv export' writes lines",
         "error" or "detail" => "the line is the result of a failed read, not an entry",
         "flags" or "lease" or "version" =>
@@ -158,7 +182,7 @@ internal static class BulkLine
         if (isAnswer && !members.ContainsKey("contentType"))
             throw new FormatException(
                 "\"revision\" or \"status\" without \"contentType\": the line does not say whether its value is "
-                + "text or JSON; 'kv export' writes lines that do");
+                + "text or JSON; 'kv export' writes lines that do, and so does a listing with values=true");
     }
 
     private static Content ContentOf(Dictionary<string, JsonElement> members)

@@ -29,6 +29,8 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private string[]? _header;
     private long _number;
     private bool _hasBadQuote;
+    private bool _followsHeader = true;
+    private bool _hasDecoration;
 
     /// <summary>
     /// The line numbers of a rejected multi-line row, and the next one to report. Each line is reported, because the
@@ -99,9 +101,32 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     {
         var entry = new RawEntry(++_number, _linesBefore + _parser.LineNumber);
         if (_header is null) TakeHeader(row);
-        else if (_hasBadQuote || !row.All(IsEmpty)) entry = Fill(entry, row, _header);
+        else if (_hasBadQuote || !(row.All(IsEmpty) || SkipDecoration(row, entry.Line)))
+            entry = Fill(entry, row, _header);
         if (entry.Problem is not null) _swallowed = (entry.Line, entry.Line + 1, LastLineOf(entry));
         return entry;
+    }
+
+    /// <returns>True if the row only decorates the table. The first such row is reported.</returns>
+    private bool SkipDecoration(string[] row, long line)
+    {
+        var isDecoration = TableDecoration.Is(row, _layout.Separator, _followsHeader);
+        if (isDecoration && !_hasDecoration)
+            _notes.WriteLine($"The rules and the row count of the table are skipped, beginning with line {line:N0}.");
+        _followsHeader = false;
+        _hasDecoration |= isDecoration;
+        return isDecoration;
+    }
+
+    /// <summary>Warns about a key or value that seems to contain the table's layout.</summary>
+    private string? WarningOfLayout(string key, string value)
+    {
+        if (TableDecoration.IsRule([key, value])) return "The row looks like a rule of the table, but is stored";
+        if (_layout.Separator == '|' && (IsMarkup(key) || IsMarkup(value)))
+            return "Markdown's backticks and asterisks are stored as part of the key or value";
+        return key != key.Trim() ? "White space around a key is a part of it" : null;
+
+        static bool IsMarkup(string cell) => cell is ['`', _, .., '`'] or ['*', '*', not '*', .., '*', '*'];
     }
 
     private long LastLineOf(RawEntry row) => row.Line + _parser.RawRecord.TrimEnd("\r\n"u8) switch
@@ -156,12 +181,14 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                     + $"{LastLineOf(entry):N0}); double the quotes inside a field");
             entry = entry with { Key = Cell(0) };
             if (row.Select(Name).SequenceEqual(header)) throw new FormatException("the row repeats the header");
-            if (!row.Skip(header.Length).All(IsEmpty))
+            // The bar that closes each row of a drawn table is not followed by a column.
+            var width = _layout.Separator == '|' && header is ["", .., ""] ? header.Length - 1 : header.Length;
+            if (!row.Skip(width).All(IsEmpty))
                 throw new FormatException(
                     $"the row has more fields than the header: quote a field that contains {_layout.SeparatorName}");
             if (entry.Key is not { } key || Cell(1) is not { } value)
                 throw new FormatException("the row ends before its key or value");
-            var warning = key != key.Trim() ? "White space around a key is a part of it" : null;
+            var warning = WarningOfLayout(key, value);
             var expiry = Optional(3) is null && _ignoredExpiries.Any(at => at < row.Length && !IsEmpty(row[at]))
                 ? "Only a column expiresAt sets an expiry, so the key does not expire"
                 : null;

@@ -11,6 +11,10 @@ namespace OrleansKv.Cli.Bulk;
 /// </summary>
 internal static class DumpEntry
 {
+    private const string NotEncoded =
+        "The value was decoded from base64 to binary data, but looks as if it was not encoded; if it is text, "
+        + "encode it in the file";
+
     private static readonly string[] EtcdMarks = ["create_revision", "mod_revision"];
 
     private static readonly string[] EtcdMembers = [.. EtcdMarks, "key", "value", "version", "lease"];
@@ -71,8 +75,7 @@ internal static class DumpEntry
         var value = entry.GetProperty("value");
         if (value.GetString()!.EndsWith('=')) return true;
         var bytes = value.GetBytesFromBase64();
-        return bytes.Length > 0 && Utf8.IsValid(bytes)
-            && Encoding.UTF8.GetString(bytes).All(next => !char.IsControl(next) || char.IsWhiteSpace(next));
+        return bytes.Length > 0 && IsReadable(bytes);
     }
 
     /// <summary>Returns the key of a dump entry, decoding etcd's base64; null if the entry has no key.</summary>
@@ -81,6 +84,23 @@ internal static class DumpEntry
         : IsOfEtcd(entry) && key.TryGetBytesFromBase64(out var bytes) && Utf8.IsValid(bytes)
             ? Encoding.UTF8.GetString(bytes)
             : key.GetString();
+
+    private static bool IsReadable(byte[] bytes) => Utf8.IsValid(bytes)
+        && Encoding.UTF8.GetString(bytes).All(next => !char.IsControl(next) || char.IsWhiteSpace(next));
+
+    /// <summary>
+    /// Warns about a word or number that is valid base64 only by chance, such as 8080, true or INFO. Real base64 of
+    /// binary data mixes both cases at random, about 40% of it being capitals, and often ends with padding.
+    /// </summary>
+    private static string? WarningOfEncoding(Dictionary<string, JsonElement> members, byte[]? decoded)
+    {
+        if (decoded is null || IsReadable(decoded)) return null;
+        var text = members["value"].GetString()!;
+        if (text.EndsWith('=')) return null;
+        var isWord = text.Count(char.IsAsciiLetterUpper) * 4 <= text.Length || text.Contains(' ')
+            || text.SkipWhile(char.IsAsciiLetterUpper).All(char.IsAsciiDigit) || text.All(char.IsAsciiHexDigit);
+        return isWord ? NotEncoded : null;
+    }
 
     private static bool IsOfEtcd(JsonElement entry) => EtcdMarks.Any(mark => entry.TryGetProperty(mark, out _));
 
@@ -101,7 +121,7 @@ internal static class DumpEntry
         // etcd omits an empty value just as --keys-only omits every value.
         var isUnknown = value is null or [] && origin != DumpOrigin.EtcdWithValues;
         var entry = Entry(
-            Encoding.UTF8.GetString(key), value,
+            Encoding.UTF8.GetString(key), value, WarningOfEncoding(members, value),
             IsSet(members, "lease") ? "etcd leases are not imported, so the key does not expire" : null,
             isUnknown ? "The dump has no value, as after --keys-only: an absent key is created empty" : null);
         return isUnknown ? entry with { Condition = Condition.Absent } : entry;
@@ -110,9 +130,10 @@ internal static class DumpEntry
     private static BulkEntry OfConsul(Dictionary<string, JsonElement> members)
     {
         if (!members.ContainsKey("value")) throw new FormatException("\"value\" is missing");
+        var key = BulkLine.Text(members, "key") ?? throw new FormatException("\"key\" is missing");
+        var value = Bytes(members, "value", "Consul");
         return Entry(
-            BulkLine.Text(members, "key") ?? throw new FormatException("\"key\" is missing"),
-            Bytes(members, "value", "Consul"),
+            key, value, WarningOfEncoding(members, value),
             members.ContainsKey("flags") ? null : "An entry without flags is read as base64, like the others of Consul",
             IsSet(members, "flags") ? "Consul flags are not imported" : null,
             IsSet(members, "session") ? "Consul sessions are not imported, so the key is not locked" : null,

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Store;
@@ -17,9 +18,14 @@ internal sealed class Export(
     private long _entries;
     private long _bytes;
 
+    /// <summary>Whether an exported key begins with the name of the file, which may be meant as a prefix.</summary>
+    private bool _isNameOfKeys;
+
+    private string PrefixAdvice => $"To export only the keys that begin with '{file}', use --prefix '{file}'.";
+
     public async Task<int> RunAsync(string prefix, CancellationToken cancellation)
     {
-        await using var open = await Devices.OpenOutputAsync(terminal, file, cancellation);
+        await using var open = await OpenAsync(prefix, cancellation);
         // If standard error is redirected into the export, the data is buffered, so that an error message never follows
         // a partial export.
         if (open is not null && terminal.Error != TextWriter.Null)
@@ -35,13 +41,31 @@ internal sealed class Export(
         }
         if (json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
         else if (!_isOutput || terminal.ErrorIsTerminal)
-            terminal.Error.WriteLine($"Exported {Print.Count(_entries, "key")}.");
+            terminal.Error.WriteLine(
+                Print.Visible($"Exported {Print.Count(_entries, "key")}{(_isOutput ? "" : $" to '{file}'")}."));
+        // 'consul kv export' takes a prefix where kv takes the file.
+        if (prefix == "" && open is null && (_isNameOfKeys || !(Path.HasExtension(file) || Path.IsPathRooted(file))))
+            Print.Warning(terminal, $"Every key was written to a file named '{file}'. {PrefixAdvice}", json);
         if (prefix == "" && client.Access.Application is null) await NameApplicationsAsync(cancellation);
         if (_entries > 0) return ExitCode.Ok;
         if (prefix == "" && client.Access.Application is not null)
             terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
         if (Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
+    }
+
+    private async Task<Stream?> OpenAsync(string prefix, CancellationToken cancellation)
+    {
+        try
+        {
+            return await Devices.OpenOutputAsync(terminal, file, cancellation);
+        }
+        catch (CliException e) when (prefix == "" && file != "" && !_isOutput && !Devices.Has(file))
+        {
+            throw CliException.Usage(Path.EndsInDirectorySeparator(file) && !Directory.Exists(file)
+                ? $"'{file}' is not the name of a file to write. {PrefixAdvice}"
+                : Path.HasExtension(file) ? e.Message : $"{e.Message} {PrefixAdvice}");
+        }
     }
 
     /// <summary>Names the applications, so that the export is not mistaken for a copy of the whole store.</summary>
@@ -70,9 +94,14 @@ internal sealed class Export(
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
+        var name = Encoding.UTF8.GetBytes(file);
         await foreach (var page in BackupPages.ListAsync(client, servers, prefix, cancellation))
         {
-            page.Visit(entry => BulkWriter.Write(lines, entry));
+            page.Visit(entry =>
+            {
+                _isNameOfKeys |= entry.Key.StartsWith(name);
+                BulkWriter.Write(lines, entry);
+            });
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;
             await stream.WriteAsync(written, cancellation);
             Interlocked.Add(ref _bytes, lines.WrittenCount);

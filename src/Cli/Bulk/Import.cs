@@ -11,7 +11,7 @@ internal sealed class Import(
 {
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error);
-    private readonly ImportWarnings _warnings = new(terminal.Error, showsAll: options.IsDryRun);
+    private readonly ImportWarnings _warnings = new(terminal, showsAll: options.IsDryRun, options.Json);
     private readonly StoreClock _clock = new(client, servers, terminal.Time)
     {
         WithoutCluster = options.IsDryRun ? warning => Print.Warning(terminal, warning, options.Json) : null,
@@ -127,7 +127,8 @@ internal sealed class Import(
         if (await _clock.UntilAsync(entry.ExpiresAt, cancellation) <= TimeSpan.Zero) return LineEnd.Expired;
         var expiry = entry.ExpiresAt is { } at ? $"  (expires {at:u})" : "";
         if (options.Json) Print.Json(terminal.Out, json => BulkWriter.WriteMembers(json, entry));
-        else terminal.Out.WriteLine(Print.Visible($"{entry.Key} = {Print.Value(entry.Value)}{expiry}"));
+        else terminal.Out.WriteLine(
+            Print.Visible($"{entry.Key} = {BinaryMark.Value(terminal, entry.Key, entry.Value)}{expiry}"));
         return LineEnd.Imported;
     }
 

@@ -1,7 +1,7 @@
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>Prints the warnings of an import, up to a limit for each kind unless all are requested.</summary>
-internal sealed class ImportWarnings(TextWriter error, bool showsAll)
+internal sealed class ImportWarnings(Terminal terminal, bool showsAll, bool json)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";
 
@@ -13,23 +13,31 @@ internal sealed class ImportWarnings(TextWriter error, bool showsAll)
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<string, long> _counts = [];
+    private bool _hasExplainedQuotes;
 
     public void Add(BulkEntry entry)
     {
-        foreach (var warning in entry.Warnings) Add(warning, entry.Key);
+        foreach (var warning in entry.Warnings)
+            if (warning != BulkLine.KeepsQuotes || !Interlocked.Exchange(ref _hasExplainedQuotes, true))
+                Add(warning, entry.Key);
     }
 
     public void Add(string warning, string key)
     {
         lock (_gate)
             if (showsAll || (_counts[warning] = _counts.GetValueOrDefault(warning) + 1) <= Shown)
-                error.WriteLine(Print.Visible($"{warning}: '{key}'."));
+                Show($"{warning}: '{key}'.");
     }
 
     public void ReportRest()
     {
         foreach (var (warning, count) in _counts.Where(kind => kind.Value > Shown))
-            error.WriteLine(
-                $"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
+            Show($"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
+    }
+
+    private void Show(string text)
+    {
+        if (json) Print.Warning(terminal, text, json);
+        else terminal.Error.WriteLine(Print.Visible(text));
     }
 }

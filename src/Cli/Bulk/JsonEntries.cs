@@ -4,11 +4,17 @@ namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
 /// Reads JSON entries from a stream, concatenated or in an array, with line breaks anywhere. Invalid JSON affects only
-/// its own line or entry. The array may be the "kvs" property of an etcd response, which is one object of any length.
+/// its own line or entry. The array may be inside a response of any length: "kvs" of etcd, or "keys" of a listing.
 /// </summary>
 internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxBytes) : IEntryReader
 {
     private const string Truncated = "etcd has more keys than this dump (\"more\": true): make one without --limit";
+
+    private const string Incomplete =
+        "the listing is incomplete, because its last page has a \"cursor\": import the following pages too, or use "
+        + "'kv export'";
+
+    private const string OnlyCount = "the listing is only a count: request it with values=true instead of count=true";
 
     private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
@@ -29,25 +35,40 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     private long _arrays;
 
     /// <summary>
-    /// The parser state for reading the rest of an etcd response after its "kvs" array; null outside such an array.
+    /// The parser state for reading the rest of a response after its array of entries; null outside such an array.
     /// </summary>
     private JsonReaderState? _answer;
 
     /// <summary>
-    /// The top-level properties seen in the current value, which tell whether it is an etcd response.
+    /// The top-level properties seen in the current value, which tell whether it is a response with entries.
     /// </summary>
     private Seen _seen;
+
+    /// <summary>The top-level property whose value is read next.</summary>
+    private Seen _property;
+
+    /// <summary>The line of the cursor in the latest page of a listing; null if that page had none.</summary>
+    private long? _cursorLine;
 
     [Flags]
     private enum Seen
     {
         None = 0,
         Header = 1,
-        Kvs = 2,
+        Entries = 2,
         More = 4,
+        Count = 8,
+        Cursor = 16,
+        Complete = 32,
 
-        /// <summary>A property that never occurs in an etcd response.</summary>
-        Other = 8,
+        /// <summary>"more" is true.</summary>
+        HasMore = 64,
+
+        /// <summary>"cursor" is not null.</summary>
+        HasCursor = 128,
+
+        /// <summary>A property that never occurs in a response with entries.</summary>
+        Other = 256,
     }
 
     /// <summary>Which array of the stream the last entry was in, from 1; 0 if it was in none.</summary>
@@ -76,9 +97,15 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
                 return entry;
             }
         }
-        if (!_isInArray) return null;
-        _isInArray = false;
-        return new(++_number, _line, default, "the array has no end: the file may be cut off");
+        if (_isInArray)
+        {
+            _isInArray = false;
+            return new(++_number, _line, default, "the array has no end: the file may be cut off");
+        }
+        // A cursor is reported only now, because the following pages may be in the same file.
+        if (_cursorLine is not { } line) return null;
+        _cursorLine = null;
+        return new(++_number, line, default, Incomplete);
     }
 
     /// <summary>
@@ -113,7 +140,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         return true;
     }
 
-    /// <returns>The next entry; null if only the envelope of an etcd response was read.</returns>
+    /// <returns>The next entry; null if only the envelope of a response was read.</returns>
     private async ValueTask<RawEntry?> ReadAsync(CancellationToken cancellation)
     {
         _isUsed = true;
@@ -138,21 +165,24 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
             await SkipAsync(isOneLine: e.LineNumber == 0, cancellation);
             return new(++_number, line, default, isLast
                 ? "the file ends in the middle of this entry"
-                : $"the line is not JSON: {JsonErrors.Reason(e)}");
+                : $"the line is not JSON: {JsonErrors.Reason(e)}"
+                    + (e.LineNumber > 0 ? $" (noticed in line {line + e.LineNumber:N0})" : ""));
         }
         var json = _buffer.AsMemory(_begin, length);
         _line += json.Span.Count((byte)'\n');
         _begin += length;
         _column = json.Span.LastIndexOf((byte)'\n') is >= 0 and var at ? length - at - 1 : _column + length;
-        var isAnswer = isTail || _seen.HasFlag(Seen.Kvs)
+        var isAnswer = isTail || _seen.HasFlag(Seen.Entries)
             || (_seen.HasFlag(Seen.Header) && json.Span.IndexOf("\"cluster_id\""u8) > 0); // one without keys
         if (!isAnswer || _seen.HasFlag(Seen.Other)) return new(++_number, line, json);
-        if (_seen.HasFlag(Seen.Kvs)) (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
-        return _seen.HasFlag(Seen.More) ? new(++_number, line, default, Truncated) : null;
+        if (_seen.HasFlag(Seen.Entries)) (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
+        if (_seen.HasFlag(Seen.Cursor | Seen.Count)) return new(++_number, line, default, OnlyCount);
+        if (_seen.HasFlag(Seen.Cursor)) _cursorLine = _seen.HasFlag(Seen.HasCursor) ? line : null;
+        return _seen.HasFlag(Seen.HasMore) ? new(++_number, line, default, Truncated) : null;
     }
 
     /// <returns>
-    /// True if the entry is complete or the "kvs" array of an etcd response begins; false if more input is needed.
+    /// True if the entry is complete or the entries of a response begin; false if more input is needed.
     /// </returns>
     /// <exception cref="JsonException">It is not JSON.</exception>
     private bool Advance(bool isLast, ref JsonReaderState state, ref int length)
@@ -169,20 +199,28 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     }
 
     /// <summary>
-    /// Records a top-level token of a possible etcd response, and returns whether it opens the "kvs" array.
+    /// Records a top-level token of a possible response, and returns whether it opens the array of entries.
     /// </summary>
     private bool BeginsEntries(ref Utf8JsonReader reader)
     {
-        if (reader.TokenType == JsonTokenType.PropertyName)
-            _seen |= reader.ValueSpan.SequenceEqual("kvs"u8) ? Seen.Kvs
-                : reader.ValueSpan.SequenceEqual("header"u8) ? Seen.Header
-                : reader.ValueSpan.SequenceEqual("count"u8) || reader.ValueSpan.SequenceEqual("more"u8) ? Seen.None
-                : Seen.Other;
-        else if (reader.TokenType == JsonTokenType.True) _seen |= Seen.More;
-        else if (_seen.HasFlag(Seen.Kvs) && reader.TokenType == JsonTokenType.StartArray) return true;
-        else if (_seen.HasFlag(Seen.Kvs)) _seen |= Seen.Other;
+        if (reader.TokenType == JsonTokenType.PropertyName) _seen |= _property = PropertyOf(reader.ValueSpan);
+        else if (_seen.HasFlag(Seen.Entries) && reader.TokenType == JsonTokenType.StartArray) return true;
+        else if (_seen.HasFlag(Seen.Entries)) _seen |= Seen.Other;
+        else if (_property == Seen.More && reader.TokenType == JsonTokenType.True) _seen |= Seen.HasMore;
+        else if (_property == Seen.Cursor && reader.TokenType == JsonTokenType.String) _seen |= Seen.HasCursor;
         return false;
     }
+
+    private static Seen PropertyOf(ReadOnlySpan<byte> name) => name switch
+    {
+        _ when name.SequenceEqual("kvs"u8) || name.SequenceEqual("keys"u8) => Seen.Entries,
+        _ when name.SequenceEqual("header"u8) => Seen.Header,
+        _ when name.SequenceEqual("more"u8) => Seen.More,
+        _ when name.SequenceEqual("count"u8) => Seen.Count,
+        _ when name.SequenceEqual("cursor"u8) => Seen.Cursor,
+        _ when name.SequenceEqual("complete"u8) => Seen.Complete,
+        _ => Seen.Other,
+    };
 
     /// <summary>
     /// Skips one entry without buffering it, and leaves the rest of the line, where a dump has its other entries.

@@ -47,7 +47,7 @@ internal sealed record ContextFile(string? Current, SortedDictionary<string, Con
         }
         catch (JsonException e)
         {
-            throw CliException.Usage($"{path} is not valid: {JsonErrors.ReasonAndPlace(e)}");
+            throw CliException.Usage($"{path} is not valid: {JsonErrors.ReasonAndPlace(e, File.ReadAllText(path))}.");
         }
     }
 

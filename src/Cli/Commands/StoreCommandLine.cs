@@ -55,8 +55,7 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         {
             var condition = await words.ConditionAsync(parsed, cancellation) ?? implied;
             var content = operation.Has(Takes.Value)
-                ? await Content.FromArgumentAsync(
-                    parsed.GetRequiredValue(words.Value), parsed.GetValue(words.Type), terminal, cancellation)
+                ? await words.ContentAsync(parsed, parsed.GetRequiredValue(words.Value), cancellation)
                 : null;
             var write = StoreCommand.Write.Of(
                 operation, parsed.GetRequiredValue(words.Key), condition, content, ttl: parsed.GetValue(words.Ttl));
@@ -93,8 +92,7 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         var command = new Command("push", does) { prefix, words.Value, words.Ttl, words.Type };
         return words.Make(command, async (parsed, cancellation) =>
         {
-            var content = await Content.FromArgumentAsync(
-                parsed.GetRequiredValue(words.Value), parsed.GetValue(words.Type), terminal, cancellation);
+            var content = await words.ContentAsync(parsed, parsed.GetRequiredValue(words.Value), cancellation);
             return new StoreCommand.Push(StoreCommand.Write.Of(
                 OperationTable.Put, parsed.GetRequiredValue(prefix), content: content,
                     ttl: parsed.GetValue(words.Ttl)));
@@ -157,11 +155,11 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
             {
                 var given = parsed.GetRequiredValue(pairs);
                 if (given.Length % 2 != 0)
-                    throw CliException.Usage("The last key has no value: alternate keys and values.");
+                    throw CliException.Usage(
+                        $"The last key has no value: alternate keys and values. {StoreWords.ValueForms}");
                 var all = new List<KeyValuePair<string, Content>>();
                 foreach (var pair in given.Chunk(2))
-                    all.Add(new(
-                        pair[0], await Content.FromArgumentAsync(pair[1], null, terminal, cancellation)));
+                    all.Add(new(pair[0], await words.ContentAsync(parsed, pair[1], cancellation)));
                 return new StoreCommand.SetMany(all);
             });
     }

@@ -7,6 +7,8 @@ namespace OrleansKv.Cli.Commands;
 /// <summary>The arguments and options that the commands on the store share, and how such a command runs.</summary>
 internal sealed class StoreWords(Terminal terminal)
 {
+    public const string ValueForms = "A value is text, @file, or @- for standard input.";
+
     public Argument<string> Key { get; } =
         new("key") { Description = "Any text up to 1 KiB." };
 
@@ -60,6 +62,20 @@ internal sealed class StoreWords(Terminal terminal)
     public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask." };
 
     public static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
+
+    /// <summary>
+    /// Reads a value that is to be stored. Empty standard input gets a warning, because it usually means that the
+    /// previous command of a pipeline has failed.
+    /// </summary>
+    public async Task<Content> ContentAsync(ParseResult parsed, string argument, CancellationToken cancellation)
+    {
+        var content = await Content.FromArgumentAsync(argument, parsed.GetValue(Type), terminal, cancellation);
+        if (argument == "@-" && content.Bytes.IsEmpty)
+            Print.Warning(
+                terminal, "Standard input is empty or was already read, so the value is empty.",
+                ClientOptions.IsJson(parsed));
+        return content;
+    }
 
     /// <returns>The write condition that the options specify; null if there is none.</returns>
     public async Task<Condition?> ConditionAsync(ParseResult parsed, CancellationToken cancellation)

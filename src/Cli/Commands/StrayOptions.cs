@@ -18,8 +18,8 @@ internal static class StrayOptions
     public const string Pairs = "key value";
 
     /// <summary>
-    /// Rejects stray options, and warns about values that are spelled like one of kv's options. Words after "--" are
-    /// never options.
+    /// Rejects stray options, and warns about values that are spelled like one of kv's options or like standard input.
+    /// Words after "--" are never options.
     /// </summary>
     /// <exception cref="CliException">A word that is not a value is spelled like an option.</exception>
     public static void Check(ParseResult parsed, string[] arguments, Action<string> warn)
@@ -31,17 +31,24 @@ internal static class StrayOptions
         foreach (var (symbol, token, isValue) in Words(parsed.CommandResult))
         {
             var word = token.Value;
-            if (OptionSpelling.NameIn(word) is not { } name || !unmarked.Contains(token)) continue;
+            if (!unmarked.Contains(token)) continue;
             if (symbol is Option && !arguments.Contains(word)) continue; // written as --prefix=--word
+            if (isValue && Devices.IsStandardInput(word) && !RunsProgram(command))
+                values.Add($"The value is the text '{word}', not standard input. To read standard input, write @-. "
+                    + $"To confirm the text, {Confirmation(command, symbol, word)}");
+            if (OptionSpelling.NameIn(word) is not { } name) continue;
             if (!isValue) throw CliException.Usage(Refusal(command, symbol, word, name));
             if (HasOption(parsed.RootCommandResult.Command, name))
-                values.Add($"{word} is an option of kv, but is used as a value here. To confirm that, " + (
-                    symbol is Option ? $"write {symbol.Name}={word}."
-                    : RunsProgram(command) ? "choose another value."
-                    : "put '--' before it."));
+                values.Add($"{word} is an option of kv, but is used as a value here. To confirm that, "
+                    + Confirmation(command, symbol, word));
         }
         values.ForEach(warn);
     }
+
+    private static string Confirmation(Command command, Symbol symbol, string word) =>
+        symbol is Option ? $"write {symbol.Name}={word}."
+        : RunsProgram(command) ? "choose another value."
+        : "put '--' before it.";
 
     private static string Refusal(Command command, Symbol symbol, string word, string name)
     {

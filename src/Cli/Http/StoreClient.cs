@@ -145,6 +145,7 @@ internal sealed class StoreClient : IDisposable
         new(ExitCodeOf(reply.Status, ProblemText.TypeOf(reply.Body)), ProblemText.Describe(reply))
         {
             Revision = reply.Revision,
+            ProblemType = ProblemText.TypeOf(reply.Body),
         };
 
     /// <param name="type">The type of the problem, without the prefix that all have.</param>

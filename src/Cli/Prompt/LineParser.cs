@@ -15,6 +15,9 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     /// </summary>
     private readonly Dictionary<string, Content> _files = [];
 
+    /// <summary>The words of the line that is being parsed, for error messages.</summary>
+    private List<Token> _words = [];
+
     /// <summary>
     /// Parses a line. A # after a command begins a comment only if it cannot be an argument, as it is in SET k #.
     /// </summary>
@@ -56,7 +59,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     private Line ParseWhole(string text)
     {
         if (new PromptStatement(text, quotes: false).IsOpen) throw Splitter.BrokenJson();
-        var tokens = Splitter.Split(text);
+        var tokens = _words = Splitter.Split(text);
         if (tokens.Count == 0) return new Line.Nothing();
         var word = tokens[0].Text.ToUpperInvariant();
         var line = Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
@@ -212,7 +215,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         _ => Content.Text(value.Text),
     };
 
-    private static string? FileOf(Token[] rest) => rest switch
+    private string? FileOf(Token[] rest) => rest switch
     {
         [] => null,
         [{ IsPlain: true, Text: ">" }, { Text: { Length: > 0 } file }] => file,
@@ -237,8 +240,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         _ => throw CliException.Usage("TIMING takes ON or OFF."),
     };
 
-    private static CliException TooMany(Token token) => CliException.Usage(
-        $"'{Print.Visible(token.Text)}' is one argument too many: text with spaces needs \"quotes\".");
+    private CliException TooMany(Token token) => ExtraWords.AtPrompt(_words, token);
 
     private static CliException Misused(string word) => Vocabulary.Find(word) is { Usage: { } usage }
         ? CliException.Usage($"Usage: {usage}")

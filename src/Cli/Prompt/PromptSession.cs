@@ -16,9 +16,6 @@ internal sealed class PromptSession(
 {
     private const int Grey = 90;
 
-    private readonly StoreCommandRunner _runner =
-        new(client, terminal, json, isPrompt: true) { Pages = terminal.HasScreen && !json };
-
     private ServerChoice _servers = choice;
     private string? _next;
     private long _linesRead;
@@ -26,6 +23,13 @@ internal sealed class PromptSession(
     private bool _misused;
     private bool _timing;
     private int _worst;
+
+    /// <summary>The terminal for running commands. In a script, its errors and warnings name the line.</summary>
+    private Terminal Numbered =>
+        field ??= terminal.InputIsTerminal ? terminal : terminal with { ScriptLine = () => _firstLine };
+
+    private StoreCommandRunner Runner =>
+        field ??= new(client, Numbered, json, isPrompt: true) { Pages = terminal.HasScreen && !json };
 
     private string Names =>
         string.Join(", ", _servers.Servers.Select(s => s.Name).Order(StringComparer.Ordinal));
@@ -80,7 +84,8 @@ internal sealed class PromptSession(
             if (!statement.TryAdd(line)) _next = line;
         }
         return statement.IsCut
-            ? throw CliException.Usage($"The command that begins in line {_firstLine} {ByteLines.TooLong()}.")
+            ? throw CliException.InLine(
+                _firstLine, $"The command that begins in line {_firstLine} {ByteLines.TooLong()}.")
             : statement.Text;
     }
 
@@ -90,8 +95,7 @@ internal sealed class PromptSession(
         return terminal.ReadLineAsync(prompt, cancellation);
     }
 
-    private void Warn(string text) =>
-        Print.Warning(terminal, terminal.InputIsTerminal ? text : $"Line {_firstLine}: {text}", json);
+    private void Warn(string text) => Print.Warning(Numbered, text, json);
 
     /// <summary>
     /// Runs the entered text, which may be several pasted commands. It stops at the first usage error.
@@ -159,7 +163,7 @@ internal sealed class PromptSession(
         }
         catch (CliException e)
         {
-            Print.Error(terminal, e, json);
+            Print.Error(Numbered, e, json);
             _misused = e.Code == ExitCode.Usage;
             Note(e.Code);
         }
@@ -185,7 +189,7 @@ internal sealed class PromptSession(
                 terminal.Out.WriteLine("Nothing was deleted.");
                 break;
             case Line.Store(var word):
-                await _runner.RunAsync(word, _servers, cancellation);
+                await Runner.RunAsync(word, _servers, cancellation);
                 break;
             case Line.Status:
                 Note(await StatusAsync(cancellation));
@@ -206,7 +210,7 @@ internal sealed class PromptSession(
     // Servers named by address are not in a cluster file.
     private Task<int> StatusAsync(CancellationToken cancellation)
     {
-        var commands = new ServerCommands(terminal, home, json);
+        var commands = new ServerCommands(Numbered, home, json);
         return _servers.Servers.All(s => s.IsNamedByAddress)
             ? commands.StatusOfAsync(_servers.Servers, cancellation)
             : commands.StatusAsync(null, cancellation);

@@ -112,22 +112,25 @@ internal static class Print
     {
         // Without a message: each failure has already been reported.
         if (e.Message.Length == 0) return;
+        var message = e.Line is null ? WithLine(terminal, e.Message) : e.Message;
         if (!json)
         {
-            terminal.Error.WriteLine(terminal.Paint(Visible(e.Message, lines: true), Red, error: true));
+            terminal.Error.WriteLine(terminal.Paint(Visible(message, lines: true), Red, error: true));
             return;
         }
         Json(terminal.Error, w =>
         {
             w.WriteString("error", ExitCode.Name(e.Code));
-            w.WriteString("detail", e.Message);
+            w.WriteString("detail", message);
             if (e.Revision is { } revision) w.WriteNumber("revision", revision);
+            if ((e.Line ?? terminal.ScriptLine()) is { } line) w.WriteNumber("line", line);
         });
     }
 
     /// <summary>Prints a warning on standard error. The command continues, and its exit code is not affected.</summary>
     public static void Warning(Terminal terminal, string text, bool json)
     {
+        text = WithLine(terminal, text);
         if (json) Json(terminal.Error, w => w.WriteString("warning", text));
         else terminal.Error.WriteLine(terminal.Paint($"Warning: {Visible(text)}", Yellow, error: true));
     }
@@ -177,4 +180,7 @@ internal static class Print
         }
         output.WriteLine(OneLine(Encoding.UTF8.GetString(buffer.WrittenSpan)));
     }
+
+    private static string WithLine(Terminal terminal, string message) =>
+        terminal.ScriptLine() is { } line ? $"Line {line}: {message}" : message;
 }

@@ -27,6 +27,9 @@ internal sealed record Terminal
     /// </summary>
     public bool IsOutputClosed { get; init; }
 
+    /// <summary>Returns the line at which the running command of a script begins; null outside a script.</summary>
+    public Func<long?> ScriptLine { get; init; } = () => null;
+
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
     /// <summary>

@@ -26,7 +26,7 @@ internal sealed class TextInput(Stream stream) : TextReader
         _lines ??= new(await AsUtf8Async());
         if (await _lines.NextAsync(CancellationToken.None) is not { } line) return null;
         if (line.IsCut)
-            throw CliException.Usage($"Line {_lines.Number} of standard input {ByteLines.TooLong()}.");
+            throw CliException.InLine(_lines.Number, $"Line {_lines.Number} of standard input {ByteLines.TooLong()}.");
         // A comment is never executed, so its encoding does not matter.
         if (line.Bytes.Span.TrimStart(" \t"u8) is [(byte)'#', ..]) return Encoding.UTF8.GetString(line.Bytes.Span);
         var rejected = $"Line {_lines.Number} of standard input was not executed";
@@ -34,12 +34,12 @@ internal sealed class TextInput(Stream stream) : TextReader
         {
             var text = Utf8Text.Decode(line.Bytes.Span).TrimStart('\uFEFF'); // of a file that was appended
             return _isUtf16 && text.Contains(Invalid)
-                ? throw CliException.Usage($"{rejected}: it is not valid UTF-16.")
+                ? throw CliException.InLine(_lines.Number, $"{rejected}: it is not valid UTF-16.")
                 : text;
         }
         catch (FormatException e)
         {
-            throw CliException.Usage($"{rejected}: {e.Message}. Store a binary value with @file.");
+            throw CliException.InLine(_lines.Number, $"{rejected}: {e.Message}. Store a binary value with @file.");
         }
     }
 

@@ -79,7 +79,8 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw CliException.Usage($"The {Noun} is not JSON: {JsonErrors.ReasonAndPlace(e)}");
+            throw CliException.Usage(
+                $"The {Noun} is not JSON: {JsonErrors.ReasonAndPlace(e, Encoding.UTF8.GetString(bytes.Span))}.");
         }
     }
 

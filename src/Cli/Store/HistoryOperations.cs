@@ -31,7 +31,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         foreach (var revision in history.Revisions)
         {
             if (context.Json) Print.Json(context.Out, json => WriteMembers(json, revision));
-            else context.Out.WriteLine(Row(revision, width));
+            else context.Out.WriteLine(Row(key, revision, width));
         }
         if (!context.Json && history.Cut != HistoryCut.None) context.Terminal.Error.WriteLine(history.Cut.Detail());
 
@@ -68,11 +68,14 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
             });
             return;
         }
-        context.Out.WriteLine($"--- {Heading(from)}");
-        context.Out.WriteLine($"+++ {Heading(to)}");
+        context.Out.WriteLine($"--- {Heading(from)}{Mark(from)}");
+        context.Out.WriteLine($"+++ {Heading(to)}{Mark(to)}");
         foreach (var line in lines.Select(text => Print.Visible(text, lines: true)))
             context.Out.WriteLine(
                 line[0] is '-' or '+' ? context.Terminal.Paint(line, line[0] == '-' ? Red : Green) : line);
+
+        string Mark(KeyRevision revision) =>
+            BinaryMark.For(context.Terminal, diff.Key, revision.Value, "in hexadecimal");
     }
 
     public async Task PurgeAsync(StoreCommand.Purge purge, CancellationToken cancellation)
@@ -175,13 +178,13 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
             ? history
             : throw NoHistory(key);
 
-    private string Row(KeyRevision revision, int width)
+    private string Row(string key, KeyRevision revision, int width)
     {
         var row = $"{$"{revision.Revision}".PadLeft(width)}  {TimeOf(revision),-24}  ";
         if (revision.Value is not { } value) return row + revision.Kind.Name();
         var text = Utf8.IsValid(value.Bytes.Span) ? Print.Value(value) : $"({Print.Count(value.Bytes.Length, "byte")})";
         if (context.Terminal.OutputIsTerminal && text.Length > Preview) text = $"{text[..Preview]}...";
-        return $"{row}{revision.Kind.Name(),-6}  {text}";
+        return $"{row}{revision.Kind.Name(),-6}  {text}{BinaryMark.For(context.Terminal, key, value, "as its length")}";
     }
 
     /// <returns>

@@ -66,13 +66,17 @@ internal sealed class MultiKeyOperations(CommandContext context)
             why = $"it may have been stored ({lost}; the retry was refused: {why.TrimEnd('.')}). "
                 + StoreClient.SettleAdvice;
         if (context.Json) Print.Failed(context.Out, key, status, code, why);
-        else if (code == ExitCode.NotFound) context.Terminal.Error.WriteLine(Print.Visible(why));
-        else context.Terminal.Error.WriteLine(Print.Visible($"{key}: {why}"));
+        // The JSON result has no line number, so a script also gets an error that does.
+        if (!context.Json || context.Terminal.ScriptLine() is not null)
+            Print.Error(
+                context.Terminal, new(code, Print.Visible(code == ExitCode.NotFound ? why : $"{key}: {why}")),
+                context.Json);
         return code;
     }
 
     private void PrintValue(string key, JsonElement result) =>
-        context.Out.WriteLine($"{Print.Visible(key)} = {Print.Value(ValueJson.Read(result)!)}");
+        context.Out.WriteLine(
+            $"{Print.Visible(key)} = {BinaryMark.Value(context.Terminal, key, ValueJson.Read(result)!)}");
 
     private void PrintSet(string key, JsonElement result)
     {

@@ -26,10 +26,11 @@ internal sealed class SingleKeyOperations(CommandContext context)
         catch (CliException e) when (e is { Code: ExitCode.ConditionFailed, Revision: not null }
             && change.Condition.Kind == ConditionKind.Value)
         {
-            throw new CliException(e.Code, e.Message + await HintAsync(key, change.Condition, servers, cancellation))
-            {
-                Revision = e.Revision,
-            };
+            throw await WithHintAsync(e, key, stored => ConditionHint(stored, change.Condition), servers, cancellation);
+        }
+        catch (CliException e) when (e.ProblemType == "not-a-number")
+        {
+            throw await WithHintAsync(e, key, stored => IntegerHint.Of(stored.Span), servers, cancellation);
         }
         if (operation.Returns == Returns.Nothing)
         {
@@ -103,34 +104,43 @@ internal sealed class SingleKeyOperations(CommandContext context)
         context.Out.WriteLine(context.Json ? "{\"cleared\":true}" : "cleared");
     }
 
-    /// <summary>
-    /// Returns a hint if a value condition failed because of a difference that is easy to miss, such as a trailing line
-    /// break.
-    /// </summary>
-    /// <returns>Empty if there is none, or no node answers in time.</returns>
-    private async Task<string> HintAsync(
-        string key, Condition failed, ServerChoice servers, CancellationToken cancellation)
+    /// <summary>Reads the value that made a change fail, and adds a hint about it to the error.</summary>
+    /// <returns>The original error if there is no hint, or no node answers in time.</returns>
+    private async Task<CliException> WithHintAsync(
+        CliException error, string key, Func<ReadOnlyMemory<byte>, string?> hintOf, ServerChoice servers,
+        CancellationToken cancellation)
     {
         try
         {
             var get = KeyRequests.Get(KeyArgument.Existing(key), raw: true);
-            var stored = (await context.SendAsync(servers, get, key, cancellation)).Body;
-            if (!Utf8.IsValid(stored.Span)) return "";
-            var text = Encoding.UTF8.GetString(stored.Span);
-            if (text.EndsWith('\n') && failed == Condition.ValueEquals(text.TrimEnd('\r', '\n')))
-                return " The value ends with a line break, which is compared too.";
-            using var json = JsonDocument.Parse(stored);
-            if (json.RootElement.ValueKind == JsonValueKind.String
-                && failed == Condition.ValueEquals(json.RootElement.GetString()!))
-                return " The value is a JSON string, whose quotes are compared too: write "
-                    + $"{(context.IsPrompt ? "IFEQ" : "--if-value")} '{text.Replace("'", "'\"'\"'")}'.";
+            if (hintOf((await context.SendAsync(servers, get, key, cancellation)).Body) is { } hint)
+                return new(error.Code, $"{error.Message} {hint}") { Revision = error.Revision };
         }
         catch (Exception e) when (e is CliException or OperationCanceledException or JsonException
             or InvalidOperationException)
         {
             // The outcome of the change is known, and must be reported.
         }
-        return "";
+        return error;
+    }
+
+    /// <summary>
+    /// Returns a hint if a value condition failed because of a difference that is easy to miss, such as a trailing line
+    /// break.
+    /// </summary>
+    /// <exception cref="JsonException">There is no hint, and the value is not JSON.</exception>
+    private string? ConditionHint(ReadOnlyMemory<byte> stored, Condition failed)
+    {
+        if (!Utf8.IsValid(stored.Span)) return null;
+        var text = Encoding.UTF8.GetString(stored.Span);
+        if (text.EndsWith('\n') && failed == Condition.ValueEquals(text.TrimEnd('\r', '\n')))
+            return "The value ends with a line break, which is compared too.";
+        using var json = JsonDocument.Parse(stored);
+        return json.RootElement.ValueKind == JsonValueKind.String
+            && failed == Condition.ValueEquals(json.RootElement.GetString()!)
+                ? "The value is a JSON string, whose quotes are compared too: write "
+                    + $"{(context.IsPrompt ? "IFEQ" : "--if-value")} '{text.Replace("'", "'\"'\"'")}'."
+                : null;
     }
 
     private void PrintResult(Change change, WriteResult.Committed result)

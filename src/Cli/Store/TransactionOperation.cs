@@ -73,7 +73,8 @@ internal sealed class TransactionOperation(CommandContext context)
         const string OfValue = "value:";
         if (StatusOf(read) != 200) return "does not exist";
         var wanted = comparison.TryGetProperty("ifMatch", out var match) ? $"{match}".Trim('"') : "";
-        if (Condition.FromTag(wanted) is { IsBound: true }) return $"is {Print.Value(ValueJson.Read(read)!)}";
+        if (Condition.FromTag(wanted) is { IsBound: true })
+            return IntegerValue.TryRead(ValueJson.Read(read)!, out var number) ? $"is {number}" : "is not an integer";
         if (!wanted.StartsWith(OfValue, StringComparison.Ordinal))
             return $"exists at revision {read.GetProperty("revision")}";
         var stored = Encoding.UTF8.GetString(ValueJson.Read(read)!.Bytes.Span);
@@ -115,21 +116,23 @@ internal sealed class TransactionOperation(CommandContext context)
 
     private static int StatusOf(JsonElement result) => result.GetProperty("status").GetInt32();
 
-    private static string Line(OperationInfo? operation, JsonElement result)
+    private string Line(OperationInfo? operation, JsonElement result)
     {
         var (key, status) = (Print.Visible(result.GetProperty("key").GetString()!), StatusOf(result));
         if (status == 404) return $"{key}: no such key";
         if (status >= 300) return $"{key}: {ValueJson.Text(result, "detail")}";
         if (operation is null)
-            return $"{key} = {Print.Value(ValueJson.Read(result)!)}  (revision {result.GetProperty("revision")})";
+            return $"{key} = {Show(ValueJson.Read(result)!)}  (revision {result.GetProperty("revision")})";
         var done = ResultJson.Read(result, operation, isCreated: status == 201);
         return operation.Returns switch
         {
             Returns.Nothing => $"{key}: deleted",
-            Returns.Value => $"{key}: deleted, was {Print.Value(done.Value!)}",
+            Returns.Value => $"{key}: deleted, was {Show(done.Value!)}",
             Returns.Number => $"{key}: {operation.NumberName} {done.Number}, revision {done.Revision}",
             Returns.Expiry => $"{key}: touched, revision {done.Revision}",
             _ => $"{key}: {(done.Created ? "created" : "replaced")}, revision {done.Revision}",
         };
+
+        string Show(Value value) => BinaryMark.Value(context.Terminal, key, value);
     }
 }

@@ -154,10 +154,12 @@ internal sealed class WatchPrinter(Terminal terminal, bool json)
         Print.Visible(ValueJson.Text(e.Data, "key") ?? "");
 
     // Of binary values only the length is shown.
-    private static string ValueOf(WatchStep.Event e)
+    private string ValueOf(WatchStep.Event e)
     {
         if (ValueJson.Read(e.Data) is not { } value) return "";
-        return Utf8.IsValid(value.Bytes.Span) ? $" = {Print.Value(value)}" : $" = {value.Bytes.Length} bytes";
+        return Utf8.IsValid(value.Bytes.Span)
+            ? $" = {Print.Value(value)}"
+            : $" = {value.Bytes.Length} bytes{BinaryMark.For(terminal, Key(e), value, "as its length")}";
     }
 
     private void PrintJson(WatchStep.Event e)

@@ -26,10 +26,21 @@ public sealed record ClusterFile(
     };
 
     /// <summary>Reads a cluster file into a JSON object, with its options as they were written.</summary>
-    /// <exception cref="JsonException">It is not a JSON object.</exception>
-    public static JsonObject Parse(string path) =>
-        JsonNode.Parse(File.ReadAllText(path), documentOptions: Format) as JsonObject
-        ?? throw new JsonException("it must be an object, { \"nodes\": ... }");
+    /// <exception cref="JsonException">It is not a JSON object. The message is a phrase for the user.</exception>
+    public static JsonObject Parse(string path)
+    {
+        var text = File.ReadAllText(path);
+        JsonNode? root;
+        try
+        {
+            root = JsonNode.Parse(text, documentOptions: Format);
+        }
+        catch (JsonException e)
+        {
+            throw new JsonException(JsonErrors.ReasonAndPlace(e, text), e);
+        }
+        return root as JsonObject ?? throw new JsonException("it must be an object, { \"nodes\": ... }");
+    }
 
     /// <summary>
     /// Reads the file for a client, which needs only the HTTP addresses. Unknown options are skipped, because they may
@@ -52,7 +63,7 @@ public sealed record ClusterFile(
         }
         catch (JsonException e)
         {
-            throw new FormatException($"is not valid: {e.Message.TrimEnd('.')}", e);
+            throw new FormatException($"is not valid: {JsonErrors.ReasonAndMember(e)}", e);
         }
     }
 

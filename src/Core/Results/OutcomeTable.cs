@@ -36,12 +36,15 @@ internal static class OutcomeTable
         o => new ConditionFailed(o.Revision),
         (o, key) => new ConditionFailedException(key, o.Revision));
 
+    private const string PlainDigits = "without quotes, spaces, line breaks or leading zeros";
+
     private static readonly OutcomeInfo OfNotANumber = new(
         Wire: 9, Grain: 5, Status: 409, "not-a-number", Carries.Revision,
         "The value is not an integer",
-        _ => "Only a 64-bit integer in decimal digits can be incremented; nothing was changed.",
+        _ => $"Only a 64-bit integer in decimal digits can be incremented, {PlainDigits}; nothing was changed.",
         o => new NotANumber(o.Revision ?? 0),
-        (_, key) => new IncrementRefusedException($"The value of {key} is not a 64-bit integer."));
+        (_, key) => new IncrementRefusedException(
+            $"The value of {key} is not a 64-bit integer. It must be written {PlainDigits}."));
 
     private static readonly OutcomeInfo OfOverflow = new(
         Wire: 10, Grain: 6, Status: 409, "overflow", Carries.Revision,

@@ -87,7 +87,7 @@ internal static class NodeList
         }
         catch (JsonException e)
         {
-            throw new StartException($"node {name} in {path} is not valid: {e.Message}", e);
+            throw new StartException($"node {name} in {path} is not valid: {JsonErrors.ReasonAndMember(e)}", e);
         }
     }
 }

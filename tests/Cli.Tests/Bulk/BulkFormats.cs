@@ -36,7 +36,7 @@ public class BulkFormats
     [InlineData("""{"key":"k","value":1,"expiresAt":"2030-01-31T12:00:00"}""",
         "\"expiresAt\" is not a time with a zone, such as \"2030-01-31T12:00:00Z\"")]
     [InlineData("""{"keys":[],"cursor":null}""",
-        "unknown member \"keys\": this is a page of a listing; 'kv export' writes lines")]
+        "unknown member \"keys\": a page of a listing is imported only as the node returns it")]
     [InlineData("""{"event":"put","key":"k","value":1}""",
         "unknown member \"event\": this is an event of a watch; 'kv export' writes lines")]
     [InlineData("""{"key":"k","revision":3}""",

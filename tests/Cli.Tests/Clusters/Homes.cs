@@ -141,7 +141,9 @@ public sealed class Homes : IDisposable
     [Theory]
     [InlineData("{", "cluster.json is not valid: ")]
     [InlineData("[]", "cluster.json is not valid: it must be an object")]
-    [InlineData("""{ "nodes": ["kv1"], "tls": true }""", "cluster.json is not valid: ")]
+    [InlineData("{\n  \"nodes\": [\"kv1\"],\n  tls\n}", "(line 3, byte 3).")]
+    [InlineData("# nodes\nnodes:\n  - kv1\n", "cluster.json is not valid: it looks like YAML")]
+    [InlineData("""{ "nodes": ["kv1"], "tls": true }""", "cluster.json is not valid: \"tls\" has the wrong type.")]
     [InlineData("""{ "nodes": { "A": {} } }""", "cluster.json names no nodes with an \"http\" address.")]
     [InlineData("""{ "nodes": ["kv1:3000"] }""", "cluster.json has 'kv1:3000' among its nodes")]
     public void The_error_names_what_is_wrong_with_a_cluster_file(string json, string message)

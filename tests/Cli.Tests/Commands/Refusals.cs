@@ -60,7 +60,7 @@ public class Refusals
         cluster.Put("k", "v"u8.ToArray(), "text/plain");
         var terminal = cluster.Terminal($"{line}\nGET k\n");
         Assert.Equal(1, await terminal.RunAsync());
-        Assert.Equal(said + "\n", terminal.Error.ToString());
+        Assert.Equal($"Line 1: {said}\n", terminal.Error.ToString());
         Assert.Equal("v\n", terminal.Out.ToString());
     }
 

@@ -67,7 +67,7 @@ public class Statements
         Assert.Equal($"created, revision 1\n{value}\n{value}\n", terminal.Out.ToString());
         const string broken =
             "The value begins like JSON but is not valid JSON: correct it, or put it in 'single quotes'.\n";
-        Assert.Equal(broken + broken, terminal.Error.ToString());
+        Assert.Equal($"Line 7: {broken}Line 10: {broken}", terminal.Error.ToString());
     }
 
     [Fact]

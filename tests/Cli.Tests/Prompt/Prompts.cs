@@ -170,7 +170,7 @@ public class Prompts
             cluster.Terminal("SET \"a key\" \"a value\"\nget \"a key\"\nget none\n\nkeys\nEXIT\nget x\n");
         Assert.Equal(2, await terminal.RunAsync());
         Assert.Equal("created, revision 1\na value\na key\n", terminal.Out.ToString());
-        Assert.Equal("No such key: none\n", terminal.Error.ToString());
+        Assert.Equal("Line 3: No such key: none\n", terminal.Error.ToString());
     }
 
     [Fact]

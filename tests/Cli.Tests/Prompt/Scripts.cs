@@ -27,7 +27,7 @@ public class Scripts
         Assert.Equal((0, value, ""), await RunAsync(Encoding.UTF8.GetBytes(script)));
 
     [Theory]
-    [InlineData("SET k old\nSET k Bug #5", 1, "old", "'#5' is one argument too many")]
+    [InlineData("SET k old\nSET k Bug #5", 1, "old", "Line 2: '#5' is one argument too many")]
     [InlineData("MSET k v # note", 0, "v", "Warning: Line 1: # is read as an argument of MSET.")]
     [InlineData("# x\nSET k [1,\n2]\nSET k CORP\\rita", 0, "CORP\rita", @"Warning: Line 4: \r in word 3")]
     [InlineData(@"SET k CORP\u0041b", 0, "CORPAb", @"Warning: Line 1: \u0041 in word 3")]

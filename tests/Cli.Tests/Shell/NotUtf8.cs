@@ -110,7 +110,7 @@ public class NotUtf8
         await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(line + "\n");
         Assert.Equal(1, await terminal.RunAsync());
-        Assert.Equal(said + "\n", terminal.Error.ToString());
+        Assert.Equal($"Line 1: {said}\n", terminal.Error.ToString());
         Assert.Empty(cluster.A.Requests);
     }
 }

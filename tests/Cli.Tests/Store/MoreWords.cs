@@ -19,7 +19,8 @@ public class MoreWords
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync("incr", "text"));
         Assert.Equal(
-            "Only a 64-bit integer in decimal digits can be incremented; nothing was changed.\n",
+            "Only a 64-bit integer in decimal digits can be incremented, without quotes, spaces, line breaks or "
+            + "leading zeros; nothing was changed.\n",
             terminal.Error.ToString());
     }
 
@@ -140,7 +141,7 @@ public class MoreWords
         var prompt = cluster.Terminal("SET k v EX 1.5\nTOUCH k 0.5\nSET k v EX 10m\nTOUCH k 0\n");
         Assert.Equal(1, await prompt.RunAsync());
         Assert.Equal(
-            $"'10m' {Rule}\n'0' {Rule}\n",
+            $"Line 3: '10m' {Rule}\nLine 4: '0' {Rule}\n",
             prompt.Error.ToString());
         Assert.Equal("replaced, revision 4\nexpires in 0.5 s, revision 5\n", prompt.Out.ToString());
         var wrong = cluster.Terminal();
@@ -157,7 +158,8 @@ public class MoreWords
         var terminal = new FakeTerminal();
         Assert.Equal(1, await terminal.RunAsync("set"));
         Assert.Equal(
-            "Required argument missing for command: 'set'. 'kv set --help' has the details.\n",
+            "'kv set' is missing <key> and <value>. A value is text, @file, or @- for standard input. "
+            + "'kv set --help' has the details.\n",
             terminal.Error.ToString());
     }
 

@@ -199,6 +199,16 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
         Assert.Equal([1, 1, 3, 3, 3], (await Task.WhenAll(keys.Select(HistoryAsync))).Select(kept => kept.Length));
     }
 
+    [Fact]
+    public async Task A_binary_revision_is_noted_on_standard_error()
+    {
+        await File.WriteAllBytesAsync(_folder["bytes"], [0, 255]);
+        await OkAsync($"set h/binary @{_folder["bytes"]}");
+        await OkAsync("set h/binary 00ff");
+        Assert.EndsWith("(2 bytes)", await FailsAsync("history h/binary", 0, "is binary, 2 bytes"));
+        await FailsAsync("history diff h/binary", 0, "is binary, 2 bytes, shown in hexadecimal");
+    }
+
     private async Task<JsonElement[]> HistoryAsync(string key) =>
         [.. (await OkAsync($"history {key} --json")).Split('\n').Select(line => JsonElement.Parse(line))];
 

@@ -1,0 +1,181 @@
+using System.Diagnostics;
+using System.IO.Compression;
+using System.Text;
+using OrleansKv.Cli.Tests.Support;
+
+namespace OrleansKv.Cli.Tests.Bulk;
+
+/// <summary>Import and export do what the user meant, or say what they do instead: docs/cli.md.</summary>
+public sealed class IntendedImports : IAsyncLifetime
+{
+    private const string Entry = """{"key":"a","revision":1,"value":"1","contentType":"text/plain"}""";
+
+    private ApiCluster _cluster = null!;
+
+    private string Stored => string.Join(' ', _cluster.Entries.OrderBy(entry => entry.Key, StringComparer.Ordinal)
+        .Select(entry => $"{entry.Key}={Encoding.UTF8.GetString(entry.Value.Bytes)}"));
+
+    public async Task InitializeAsync() => _cluster = await ApiCluster.StartAsync();
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [JqFact]
+    public async Task The_advised_command_stores_strings_as_text_in_any_encoding()
+    {
+        const string Settings = """{"host":"db","port":5432,"tls":{"on":true},"raw":"{\"a\":\"ü\"}"}""";
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionMode.Compress))
+            gzip.Write(Encoding.Unicode.GetBytes('\uFEFF' + Settings));
+        byte[][] files =
+        [
+            Encoding.UTF8.GetBytes(Settings), Encoding.UTF8.GetBytes('\uFEFF' + Settings), packed.ToArray(),
+            Encoding.BigEndianUnicode.GetBytes(Settings),
+        ];
+        foreach (var file in files)
+        {
+            await _cluster.RunAsync("clear", "--yes");
+            await FollowAdviceAsync(file);
+            Assert.Equal("""host=db port=5432 raw={"a":"ü"} tls={"on":true}""", Stored);
+        }
+    }
+
+    [JqFact]
+    public async Task The_advised_command_for_the_v2_API_of_etcd_keeps_values_and_expiry()
+    {
+        await FollowAdviceAsync("""
+            {"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"},
+             {"key":"/b","value":"","expiration":"2090-12-04T12:01:21.874888581-08:00","ttl":5}]}}
+            """u8.ToArray());
+        Assert.Equal("/a=1 /b=", Stored);
+        Assert.Equal(2090, _cluster.Entries["/b"].ExpiresAt?.Year);
+    }
+
+    [Theory]
+    [InlineData("{\"id\": 9007199254740993}", "put quotes around numbers such as 9007199254740993")]
+    [InlineData("{\"version\": 1.10}", "put quotes around numbers such as 1.10")]
+    [InlineData("{\"a\": 1, // why\n}", "remove its comments and trailing commas")]
+    [InlineData("{\"a\": 1.5}", "as a key, run: jq")]
+    [InlineData("a;1,5\nb;2\n", "as in 'key;value'")]
+    [InlineData("a\t1\n", "with a tab between them")]
+    [InlineData("Note: a title\na,1\n", "not in a known format")]
+    [InlineData("host: db\nport: 5432\n", "The file is YAML")]
+    [InlineData("# why\n---\nlist: a, b\n", "The file is YAML")]
+    [InlineData("- key: a\n  value: 1\n", "The file is YAML")]
+    [InlineData("env: |\n  A=1\n  B=2\n", "The file is YAML")]
+    public async Task The_advice_for_a_rejected_file_fits_that_file(string text, string advice)
+    {
+        Assert.Contains(advice, await ImportAsync(1, text));
+        Assert.Equal("", Stored);
+    }
+
+    [Theory]
+    [InlineData("""{"key":"a","value":"{\"x\":1}"}""", "encoded twice")]
+    [InlineData("""{"key":"a","value":" [1]","contentType":"application/json"}""", "encoded twice")]
+    [InlineData("""{"key":"a","value":"\"x\""}""", "encoded twice")]
+    [InlineData("""{"key":"a","value":"db"}{"key":"b","value":"{db"}""", "prints their quotes")]
+    [InlineData("""{"key":"a","value":"{\"x\":1}","contentType":"text/plain"}""", null)]
+    [InlineData("""{"key":"a","value":"db","contentType":"application/json"}{"key":"b","value":{"x":"1"}}""", null)]
+    public async Task A_string_that_is_stored_with_its_quotes_gets_a_warning(string text, string? warning)
+    {
+        var warnings = (await ImportAsync(0, text)).TrimEnd().Split('\n')[..^1];
+        if (warning is null) Assert.Empty(warnings);
+        else Assert.Contains(warning, Assert.Single(warnings));
+    }
+
+    [Fact]
+    public async Task With_json_a_warning_about_an_entry_is_an_object()
+    {
+        var terminal = _cluster.Terminal("""{"key":"a","value":"[1]"}""");
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--json"));
+        Assert.StartsWith("""{"warning":"The value is a string""", $"{terminal.Error}");
+    }
+
+    [Theory]
+    [InlineData("| key | value |\n|-----|-------|\n| zone | north |\n", "zone=north")]
+    [InlineData("| key | value |\n|:-|-:|\n| zone | north |\n| - | - |\n", "-=- zone=north")]
+    [InlineData(" key  | value \n------+-------\n zone | north\n(1 row)\n\n", "zone=north")]
+    [InlineData("key ,value\r\n----,-----\r\nzone,north\r\n\r\n(1 rows affected)\r\n", "zone=north")]
+    [InlineData("key\tvalue\n===\t=====\nzone\t---\n", "zone=---")]
+    [InlineData("+---+---+\n| key | value |\n+---+---+\n| a | 1 |\n+---+---+\n1 row in set (0.00 sec)\n", "a=1")]
+    public async Task The_rules_and_footers_of_a_table_are_skipped(string text, string stored)
+    {
+        Assert.Contains("of the table are skipped", await ImportAsync(0, text));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Theory]
+    [InlineData("key,value\n-,-\n---,---\n", 0, "-=- ---=---", "looks like a rule of the table, but is stored: '---'")]
+    [InlineData("| key | value |\n| `a` | 1 |\n", 0, "`a`=1", "backticks")]
+    [InlineData("| key | value |\n| a | x \\| y |\n", 1, "", "more fields than the header")]
+    public async Task Other_layout_in_a_table_is_reported(string text, int code, string stored, string said)
+    {
+        Assert.Contains(said, await ImportAsync(code, text));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Fact]
+    public async Task A_listing_is_imported_as_the_node_returns_it()
+    {
+        await using var from = await ApiCluster.StartAsync();
+        from.Put("json", """{"keys": [1.0]}"""u8.ToArray(), Value.Json);
+        from.Put("string", "\"text\""u8.ToArray(), Value.Json);
+        from.Put("text", "text"u8.ToArray(), "text/plain");
+        from.Put("bytes", [0, 255], "image/png");
+        using var http = new HttpClient();
+        var page = await http.GetStringAsync($"{from.A.Address}/_/keys?values=true");
+        Assert.Equal("Imported 4 of 4 lines.\n", await ImportAsync(0, page));
+        Assert.Equal((await from.RunAsync("export")).Bytes, (await _cluster.RunAsync("export")).Bytes);
+    }
+
+    [Theory]
+    [InlineData($$"""{"keys":[{{Entry}}],"cursor":"YQ","complete":false}""", 1, "a=1", "listing is incomplete")]
+    [InlineData($$"""{"complete":false,"cursor":"YQ","keys":[{{Entry}}]}""", 1, "a=1", "listing is incomplete")]
+    [InlineData($$"""{"keys":[{{Entry}}],"cursor":"YQ"}{"keys":[],"cursor":null,"complete":true}""",
+        0, "a=1", "1 of 1")]
+    [InlineData("""{"keys":[{"key":"a","revision":1}],"cursor":null,"complete":true}""", 1, "", "values=true")]
+    [InlineData("""{"keys":[],"count":2,"cursor":null,"complete":true}""", 1, "", "only a count")]
+    [InlineData($$"""{"keys":[{{Entry}}""", 1, "a=1", "cut off")]
+    public async Task A_listing_that_lacks_keys_or_values_fails(string text, int code, string stored, string said)
+    {
+        Assert.Contains(said, await ImportAsync(code, text));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Fact]
+    public async Task An_export_names_its_file_and_warns_if_that_looks_like_a_prefix()
+    {
+        var (shop, other) = (_cluster.PathOf("shop"), _cluster.PathOf("all.jsonl"));
+        await _cluster.RunAsync("mset", $"{shop}/cart", "1", "user", "2");
+        Assert.Equal($"Exported 2 keys to '{other}'.\n", $"{(await _cluster.RunAsync("export", other)).Error}");
+        Assert.Contains($"use --prefix '{shop}'", $"{(await _cluster.RunAsync("export", shop)).Error}");
+        Assert.Equal(2, File.ReadAllLines(shop).Length);
+        foreach (var prefix in new[] { "no-such-shop/", "no-such-shop/cart", _cluster.Folder })
+        {
+            var terminal = _cluster.Terminal();
+            Assert.Equal(1, await terminal.RunAsync("export", prefix));
+            Assert.Contains($"use --prefix '{prefix}'", $"{terminal.Error}");
+        }
+    }
+
+    /// <summary>Runs the command that import prints for a file in a shell, as a user who copies it would.</summary>
+    private async Task FollowAdviceAsync(byte[] file)
+    {
+        await File.WriteAllBytesAsync(_cluster.PathOf("FILE"), file);
+        var terminal = _cluster.Terminal();
+        Assert.Equal(1, await terminal.RunAsync("import", _cluster.PathOf("FILE")));
+        var command = $"{terminal.Error}".Split("run: ")[1];
+        using var shell = Process.Start(new ProcessStartInfo("sh", ["-c", $"kv() {{ cat; }}; {command}"])
+        {
+            WorkingDirectory = _cluster.Folder,
+            RedirectStandardOutput = true,
+        })!;
+        Assert.StartsWith("Imported", await ImportAsync(0, await shell.StandardOutput.ReadToEndAsync()));
+    }
+
+    private async Task<string> ImportAsync(int code, string text)
+    {
+        var terminal = _cluster.Terminal(text);
+        Assert.True(code == await terminal.RunAsync("import", "-"), $"{terminal.Error}");
+        return $"{terminal.Error}";
+    }
+}
