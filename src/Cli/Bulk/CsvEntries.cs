@@ -110,7 +110,10 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     /// <returns>True if the row only decorates the table. The first such row is reported.</returns>
     private bool SkipDecoration(string[] row, long line)
     {
-        var isDecoration = TableDecoration.Is(row, _layout.Separator, _followsHeader);
+        var (key, value) = (row.ElementAtOrDefault(_columns[0]) ?? "", row.ElementAtOrDefault(_columns[1]) ?? "");
+        var isDecoration = row is [var only]
+            ? TableDecoration.IsRuleOrFooter(only)
+            : TableDecoration.IsRule(key, value, _layout.Separator, _followsHeader);
         if (isDecoration && !_hasDecoration)
             _notes.WriteLine($"The rules and the row count of the table are skipped, beginning with line {line:N0}.");
         _followsHeader = false;
@@ -121,7 +124,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     /// <summary>Warns about a key or value that seems to contain the table's layout.</summary>
     private string? WarningOfLayout(string key, string value)
     {
-        if (TableDecoration.IsRule([key, value])) return "The row looks like a rule of the table, but is stored";
+        if (TableDecoration.IsLine(key)) return "The row looks like a rule of the table, but is stored";
         if (_layout.Separator == '|' && (IsMarkup(key) || IsMarkup(value)))
             return "Markdown's backticks and asterisks are stored as part of the key or value";
         return key != key.Trim() ? "White space around a key is a part of it" : null;
@@ -181,14 +184,15 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                     + $"{LastLineOf(entry):N0}); double the quotes inside a field");
             entry = entry with { Key = Cell(0) };
             if (row.Select(Name).SequenceEqual(header)) throw new FormatException("the row repeats the header");
-            // The bar that closes each row of a drawn table is not followed by a column.
-            var width = _layout.Separator == '|' && header is ["", .., ""] ? header.Length - 1 : header.Length;
-            if (!row.Skip(width).All(IsEmpty))
+            // Text after the bar that closes a row is a comment, unless that bar was escaped and belongs to a cell.
+            var hasComment = _layout.Separator == '|' && header is ["", .., ""]
+                && !IsEmpty(row.ElementAtOrDefault(header.Length - 1) ?? "");
+            if (!row.Skip(header.Length).All(IsEmpty) || (hasComment && row.Any(cell => cell.EndsWith('\\'))))
                 throw new FormatException(
                     $"the row has more fields than the header: quote a field that contains {_layout.SeparatorName}");
             if (entry.Key is not { } key || Cell(1) is not { } value)
                 throw new FormatException("the row ends before its key or value");
-            var warning = WarningOfLayout(key, value);
+            var warning = hasComment ? "Text after the last column is not imported" : WarningOfLayout(key, value);
             var expiry = Optional(3) is null && _ignoredExpiries.Any(at => at < row.Length && !IsEmpty(row[at]))
                 ? "Only a column expiresAt sets an expiry, so the key does not expire"
                 : null;

@@ -50,6 +50,12 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     /// <summary>The line of the cursor in the latest page of a listing; null if that page had none.</summary>
     private long? _cursorLine;
 
+    /// <summary>The number of entries read before the current response.</summary>
+    private long _numberBeforeAnswer;
+
+    /// <summary>Whether the current response is a listing that has counted some keys.</summary>
+    private bool _hasCountedKeys;
+
     [Flags]
     private enum Seen
     {
@@ -69,6 +75,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
 
         /// <summary>A property that never occurs in a response with entries.</summary>
         Other = 256,
+
+        /// <summary>"count" is not 0.</summary>
+        HasCount = 512,
     }
 
     /// <summary>Which array of the stream the last entry was in, from 1; 0 if it was in none.</summary>
@@ -175,8 +184,15 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         var isAnswer = isTail || _seen.HasFlag(Seen.Entries)
             || (_seen.HasFlag(Seen.Header) && json.Span.IndexOf("\"cluster_id\""u8) > 0); // one without keys
         if (!isAnswer || _seen.HasFlag(Seen.Other)) return new(++_number, line, json);
-        if (_seen.HasFlag(Seen.Entries)) (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
-        if (_seen.HasFlag(Seen.Cursor | Seen.Count)) return new(++_number, line, default, OnlyCount);
+        if (_seen.HasFlag(Seen.Entries))
+        {
+            (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
+            (_numberBeforeAnswer, _hasCountedKeys) = (_number, false);
+        }
+        // A listing of a range has a count too, but also its keys.
+        _hasCountedKeys |= _seen.HasFlag(Seen.Cursor | Seen.HasCount);
+        if (isTail && _hasCountedKeys && _number == _numberBeforeAnswer)
+            return new(++_number, line, default, OnlyCount);
         if (_seen.HasFlag(Seen.Cursor)) _cursorLine = _seen.HasFlag(Seen.HasCursor) ? line : null;
         return _seen.HasFlag(Seen.HasMore) ? new(++_number, line, default, Truncated) : null;
     }
@@ -208,6 +224,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         else if (_seen.HasFlag(Seen.Entries)) _seen |= Seen.Other;
         else if (_property == Seen.More && reader.TokenType == JsonTokenType.True) _seen |= Seen.HasMore;
         else if (_property == Seen.Cursor && reader.TokenType == JsonTokenType.String) _seen |= Seen.HasCursor;
+        else if (_property == Seen.Count && !reader.ValueSpan.SequenceEqual("0"u8)) _seen |= Seen.HasCount;
         return false;
     }
 

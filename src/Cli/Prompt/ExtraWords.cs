@@ -80,7 +80,7 @@ internal static class ExtraWords
                 : $"{word} cannot be combined with another condition";
         if (known is not null || word == "XX") return $"{command.Name} has no option {word}";
         if (!command.Options.Contains(Expiry.Word)) return null;
-        var advice = words is [_] && word == "GET"
+        var advice = word == "GET" && (argument is null || command.Options.Contains(argument.ToUpperInvariant()))
             ? "read the key with GET first, or use TXN to do both atomically"
             : ExpiryAdvice(word, argument, Expiry.Word, "TTL key");
         return advice is null ? null : $"{command.Name} has no option {word}: {advice}";

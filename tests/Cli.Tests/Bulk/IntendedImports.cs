@@ -94,6 +94,7 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("| key | value |\n|-----|-------|\n| zone | north |\n", "zone=north")]
     [InlineData("| key | value |\n|:-|-:|\n| zone | north |\n| - | - |\n", "-=- zone=north")]
     [InlineData(" key  | value \n------+-------\n zone | north\n(1 row)\n\n", "zone=north")]
+    [InlineData("| key | value |\n|-----+-------|\n| - | --- |\n| : | === |\n", "-=--- :====")]
     [InlineData("key ,value\r\n----,-----\r\nzone,north\r\n\r\n(1 rows affected)\r\n", "zone=north")]
     [InlineData("key\tvalue\n===\t=====\nzone\t---\n", "zone=---")]
     [InlineData("+---+---+\n| key | value |\n+---+---+\n| a | 1 |\n+---+---+\n1 row in set (0.00 sec)\n", "a=1")]
@@ -105,6 +106,8 @@ public sealed class IntendedImports : IAsyncLifetime
 
     [Theory]
     [InlineData("key,value\n-,-\n---,---\n", 0, "-=- ---=---", "looks like a rule of the table, but is stored: '---'")]
+    [InlineData("key|value\n+|=\n", 0, "+==", "1 of 1"), InlineData("key,value\n-,---\n", 0, "-=---", "1 of 1")]
+    [InlineData("| key | value |\n| a | 1 | why\n", 0, "a=1", "Text after the last column is not imported")]
     [InlineData("| key | value |\n| `a` | 1 |\n", 0, "`a`=1", "backticks")]
     [InlineData("| key | value |\n| a | x \\| y |\n", 1, "", "more fields than the header")]
     public async Task Other_layout_in_a_table_is_reported(string text, int code, string stored, string said)
@@ -113,8 +116,9 @@ public sealed class IntendedImports : IAsyncLifetime
         Assert.Equal(stored, Stored);
     }
 
-    [Fact]
-    public async Task A_listing_is_imported_as_the_node_returns_it()
+    [Theory]
+    [InlineData(""), InlineData("&from=a"), InlineData("&to=z&reverse=true")]
+    public async Task A_listing_is_imported_as_the_node_returns_it(string range)
     {
         await using var from = await ApiCluster.StartAsync();
         from.Put("json", """{"keys": [1.0]}"""u8.ToArray(), Value.Json);
@@ -122,7 +126,7 @@ public sealed class IntendedImports : IAsyncLifetime
         from.Put("text", "text"u8.ToArray(), "text/plain");
         from.Put("bytes", [0, 255], "image/png");
         using var http = new HttpClient();
-        var page = await http.GetStringAsync($"{from.A.Address}/_/keys?values=true");
+        var page = await http.GetStringAsync($"{from.A.Address}/_/keys?values=true{range}");
         Assert.Equal("Imported 4 of 4 lines.\n", await ImportAsync(0, page));
         Assert.Equal((await from.RunAsync("export")).Bytes, (await _cluster.RunAsync("export")).Bytes);
     }
@@ -134,6 +138,9 @@ public sealed class IntendedImports : IAsyncLifetime
         0, "a=1", "1 of 1")]
     [InlineData("""{"keys":[{"key":"a","revision":1}],"cursor":null,"complete":true}""", 1, "", "values=true")]
     [InlineData("""{"keys":[],"count":2,"cursor":null,"complete":true}""", 1, "", "only a count")]
+    [InlineData("""{"count":2,"cursor":null,"keys":[]}""", 1, "", "only a count")]
+    [InlineData("""{"keys":[],"count":0,"cursor":null,"complete":true}""", 0, "", "")]
+    [InlineData($$"""{"keys":[{{Entry}}],"count":1,"cursor":"YQ"}""", 1, "a=1", "listing is incomplete")]
     [InlineData($$"""{"keys":[{{Entry}}""", 1, "a=1", "cut off")]
     public async Task A_listing_that_lacks_keys_or_values_fails(string text, int code, string stored, string said)
     {

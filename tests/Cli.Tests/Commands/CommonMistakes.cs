@@ -83,6 +83,7 @@ public sealed class CommonMistakes : IAsyncLifetime
     [InlineData("PUSH q/ 1 --ttl=60", "with EX 60"), InlineData("SET a 1 --if-absent", "with NX")]
     [InlineData("SET a 1 TTL 60", "write EX 60"), InlineData("SET a 1 EXAT 1", "seconds from now")]
     [InlineData("SET a 1 EX", "write EX seconds"), InlineData("SET a 1 NX XX", "cannot be combined")]
+    [InlineData("SET a 1 GET EX 60", "TXN")]
     [InlineData("SET a 1 GET", "TXN"), InlineData("UPD a 1 NX", "UPD has no option NX")]
     [InlineData("DEL a b", "one DEL for each"), InlineData("DEL --prefix a", "kv del --help")]
     [InlineData("DEL a EX 5", "DEL has no option EX"), InlineData("GET a --raw", "GET key > file")]
