@@ -24,7 +24,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30 # 5 s until no client is sent here, and 12 s at most to stop
+      terminationGracePeriodSeconds: 30 # 5 s until no client is sent here, and normally 12 s at most to stop
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

@@ -187,7 +187,8 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         if (_seen.HasFlag(Seen.Entries))
         {
             (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
-            (_numberBeforeAnswer, _hasCountedKeys) = (_number, false);
+            _numberBeforeAnswer = _number;
+            _hasCountedKeys = false;
         }
         // A listing of a range has a count too, but also its keys.
         _hasCountedKeys |= _seen.HasFlag(Seen.Cursor | Seen.HasCount);
