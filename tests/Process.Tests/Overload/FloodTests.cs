@@ -60,12 +60,14 @@ public sealed class FloodTests(FloodTests.SmallHeapCluster shared, ITestOutputHe
         (await a.Client.PutAsync("large", $"\"{new string('x', Large - 2)}\"")).MustBe(201);
         var since = Stopwatch.GetTimestamp();
         var headers = await ManyAsync(100, () => RudeClient.BeginHeadersAsync(a.Http));
-        var readers = FillAsync(a, () => RudeClient.ReadNothingAsync(a.Http, "large", Answers));
-        var bodies = FillAsync(b, () => RudeClient.BeginBodyAsync(b.Http, "k"));
+        // A client's reads count apart from its changes, so each node is probed with the kind that fills it.
+        Func<Task<Answer>> read = () => a.Client.GetAsync("k"), change = () => b.Client.DeleteAsync("k");
+        var readers = FillAsync(a, () => RudeClient.ReadNothingAsync(a.Http, "large", Answers), read);
+        var bodies = FillAsync(b, () => RudeClient.BeginBodyAsync(b.Http, "k"), change);
         await Task.WhenAll(readers, bodies);
         (await a.Client.GetAsync("/_/health/ready")).MustBe(200);
 
-        await Task.WhenAll(HasRoomAsync(a), HasRoomAsync(b));
+        await Task.WhenAll(HasRoomAsync(a, read), HasRoomAsync(b, change));
         var ends = await EndAsync([.. headers, .. await bodies]);
         foreach (var (status, _) in ends) Assert.Contains(status, Cut);
         Assert.Contains(await EndAsync(await readers), end => end.Bytes < Answers * Large);
@@ -121,21 +123,21 @@ public sealed class FloodTests(FloodTests.SmallHeapCluster shared, ITestOutputHe
     /// <summary>
     /// More are sent until one is refused: the first may have ended before the last begins.
     /// </summary>
-    private static async Task<RudeClient[]> FillAsync(Node node, Func<Task<RudeClient>> start)
+    private static async Task<RudeClient[]> FillAsync(Node node, Func<Task<RudeClient>> start, Func<Task<Answer>> probe)
     {
         var clients = new List<RudeClient>();
         await Poll.UntilAsync($"{node.Name} is full", async () =>
         {
             clients.AddRange(await ManyAsync(Requests / 2, start));
-            var answer = await node.Client.GetAsync("k");
+            var answer = await probe();
             if (answer.Status != 404) AssertIsAnswer(answer);
             return answer.Status == 503;
         });
         return [.. clients];
     }
 
-    private static Task HasRoomAsync(Node node) => Poll.UntilAsync(
-        $"{node.Name} has room", async () => (await node.Client.GetAsync("k")).Status == 404);
+    private static Task HasRoomAsync(Node node, Func<Task<Answer>> probe) =>
+        Poll.UntilAsync($"{node.Name} has room", async () => (await probe()).Status == 404);
 
     private static async Task ServesAsync(Node node)
     {

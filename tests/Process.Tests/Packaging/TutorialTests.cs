@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using System.Text.RegularExpressions;
 using OrleansKv.TestKit.HttpContract;
 
@@ -95,7 +96,11 @@ public sealed class TutorialTests : IAsyncLifetime
     private async Task PromptAsync(string transcript)
     {
         foreach (var (command, expected) in Transcript.Steps(transcript, "A> "))
-            Check(command, expected, await RunAsync("./kv --server A", $"{command}\n"));
+        {
+            // The pipe makes the command a script, whose errors name their line, unlike those at a terminal.
+            var run = await RunAsync("./kv --server A", $"{command}\n");
+            Check(command, expected, run with { Bytes = Encoding.UTF8.GetBytes(run.Output.Replace("Line 1: ", "")) });
+        }
     }
 
     private static void Check(string command, List<string> expected, ProgramRun run) =>
