@@ -43,7 +43,8 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
     public async Task A_change_that_is_refused_until_its_deadline_is_not_applied(string door)
     {
         var set = new BatchOperation.Set($"refused/{door}", Text);
-        Assert.Equal(Door.Done, await node.Open(door).RunAsync(set));
+        // After a stall of the process, the node refuses changes for 2 s (rule R17), and Redis clients do not retry.
+        await Poll.UntilAsync("the node takes changes", async () => await node.Open(door).RunAsync(set) == Door.Done);
         var refused = Admission.Refused;
         await FillAsync();
         Assert.Equal(Door.Unavailable, await node.Open(door).RunAsync(set, TimeSpan.FromSeconds(3)));
