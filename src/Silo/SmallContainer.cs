@@ -1,3 +1,4 @@
+using System.Runtime;
 using System.Runtime.InteropServices;
 
 namespace OrleansKv.Silo;
@@ -23,6 +24,10 @@ internal static class SmallContainer
     {
         if (MemoryLimit.Share >= 1) return;
         ReturnLargeBlocks();
+
+        // During a background collection, a flood of large values fills the heap to its limit. .NET then throws
+        // OutOfMemoryException although half of the heap is garbage. A blocking collection of a small heap is short.
+        GCSettings.LatencyMode = GCLatencyMode.Batch;
 
         // A heap that is too small already must not shrink. The node warns about it.
         var heap = MemoryLimit.HeapBytes;
