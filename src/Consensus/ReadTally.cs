@@ -51,6 +51,14 @@ public sealed class ReadTally(Quorum quorum)
         JudgeOffer();
     }
 
+    /// <summary>Releases all entries, including <see cref="Entry"/>. Nothing may be added afterward.</summary>
+    public void DropEntries()
+    {
+        _answers.Clear();
+        _offered = null;
+        Entry = null;
+    }
+
     private void JudgeOffer()
     {
         if (Verdict == ReadVerdict.Chosen || _offered is not (var ballot, { } entry) || _promises is null) return;

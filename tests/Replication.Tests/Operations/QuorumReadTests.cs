@@ -57,6 +57,42 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
+    public async Task A_pending_reply_of_a_slow_peer_keeps_no_value_of_a_finished_read()
+    {
+        foreach (var peer in _bench.Links[1..]) peer.Holds = true;
+        var value = ReadWithoutSecondPeer();
+        Store("y", 2, 0, 1, 2);
+        await CollectedAsync(value);
+
+        WeakReference ReadWithoutSecondPeer()
+        {
+            Store("x", 1, 0, 1, 2);
+            var reading = QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Clock.Deadline);
+            _bench.Pass(_bench.Cluster.Timing.Hedge);
+            _bench.Links[2].Release();
+            Assert.True(reading.IsCompleted);
+            return new(reading.Result!.Entry!.Value);
+        }
+    }
+
+    [Fact]
+    public async Task A_pending_reply_of_a_slow_peer_keeps_no_answer_of_a_majority()
+    {
+        _bench.Links[1].Holds = true;
+        WeakReference? answer = null;
+        await AskAsync();
+        await CollectedAsync(answer!);
+
+        async Task AskAsync()
+        {
+            var request = _bench.Cluster.Replicas.Ask(new Request.Read(K, _bench.Epoch, Ballot.None));
+            var deadline = _bench.Cluster.Clock.Deadline;
+            var answers = await Majority.AskAsync(_bench.Cluster, request, reply => reply, deadline);
+            answer = new(answers![0]);
+        }
+    }
+
+    [Fact]
     public async Task An_unreachable_peer_causes_no_wait()
     {
         Store("x", 1, 0, 1, 2);
@@ -112,6 +148,12 @@ public sealed class QuorumReadTests
                 : null;
         Assert.Null(await ReadAsync());
     }
+
+    private static Task CollectedAsync(WeakReference reference) => Poll.UntilAsync("it is collected", () =>
+    {
+        GC.Collect();
+        return !reference.IsAlive;
+    });
 
     private Task<ProvenEntry?> ReadAsync() =>
         QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Clock.Deadline).Soon();

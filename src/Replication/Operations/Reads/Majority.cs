@@ -26,27 +26,32 @@ internal static class Majority
 
         // Answers from one configuration must not be counted by the voters of another (rule R45).
         if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
-        var done = new TaskCompletionSource<IReadOnlyList<(NodeId, T)>?>(
-            TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         var gate = new Lock();
         var tally = new Tally(quorum);
         var answers = new List<(NodeId, T)>();
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Clock.Until(deadline)));
-        using var limit = cluster.Time.CreateTimer(
-            _ => done.TrySetResult(null), null, wait, Timeout.InfiniteTimeSpan);
+        using var limit = cluster.Time.CreateTimer(_ => done.TrySetResult(false), null, wait, Timeout.InfiniteTimeSpan);
         foreach (var link in cluster.Replicas.LinksOf(quorum))
             if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
             else link.Send(request, reply => Count(link.Node, pick(reply)));
-        return await done.Task;
+        var isWon = await done.Task;
+        lock (gate)
+        {
+            // A slow peer's pending reply keeps the list alive, and an answer can be a whole page of values.
+            (NodeId, T)[]? ofQuorum = isWon ? [.. answers] : null;
+            answers.Clear();
+            return ofQuorum;
+        }
 
         void Count(NodeId from, T? answer)
         {
             lock (gate)
             {
-                if (tally.IsWon || !tally.Add(from, answer is not null)) return;
+                if (done.Task.IsCompleted || !tally.Add(from, answer is not null)) return;
                 if (answer is not null) answers.Add((from, answer));
-                if (tally.IsWon) done.TrySetResult(answers);
-                else if (tally.IsLost) done.TrySetResult(null);
+                if (tally.IsWon) done.TrySetResult(true);
+                else if (tally.IsLost) done.TrySetResult(false);
             }
         }
     }

@@ -26,7 +26,6 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private readonly Quorum _quorum;
     private readonly Deadline _deadline;
     private readonly Deadline _roundEnd;
-    private readonly TaskCompletionSource<ProvenEntry?> _done;
 
     /// <summary>The tally of the answers. It is also the lock of the fields below it.</summary>
     private readonly ReadTally _tally;
@@ -45,12 +44,15 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private bool _isOver;
     private ITimer? _timer;
 
-    private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?>? done)
+    /// <summary>Receives the result. Null once the read has ended.</summary>
+    private TaskCompletionSource<ProvenEntry?>? _done;
+
+    private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?> done)
     {
         _cluster = cluster;
         _key = key;
         _deadline = deadline;
-        _done = done ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _done = done;
         _quorum = cluster.Replicas.Quorum;
         _roundEnd = deadline.NotAfter(cluster.Clock.RoundEnd); // a longer read leaves no time to propose
         _tally = new(_quorum);
@@ -59,8 +61,6 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         // it. Such a read starts from the first epoch, and learns the current one from the refusals (rule R172).
         Epoch = ClearEpochs.Of(key, cluster.Node.HasVote ? cluster.Terms.Epoch : ReplicaState.Initial.Epoch);
     }
-
-    public Task<ProvenEntry?> Task => _done.Task;
 
     public long Epoch { get; private init; }
 
@@ -82,19 +82,21 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     public static Task<ProvenEntry?> RunAsync(
         ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null, HeldValues? held = null)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = owner, Held = held };
-        read.Start();
-        return read.Task;
+        var done = NewResult();
+        new QuorumRead(cluster, key, deadline, done) { _owner = owner, Held = held }.Start();
+        return done.Task;
     }
 
     /// <summary>
     /// Creates a read for the caller to pass to the key's grain on this node. Peers are asked after the grain answers.
     /// </summary>
-    public static QuorumRead ForOwnGrain(ClusterContext cluster, Key key, Deadline deadline, HeldValues? held)
+    public static (IGrainRead Read, Task<ProvenEntry?> Result) ForOwnGrain(
+        ClusterContext cluster, Key key, Deadline deadline, HeldValues? held)
     {
-        var read = new QuorumRead(cluster, key, deadline, null) { _owner = cluster.Self, _open = 1, Held = held };
+        var done = NewResult();
+        var read = new QuorumRead(cluster, key, deadline, done) { _owner = cluster.Self, _open = 1, Held = held };
         read.StartTimer();
-        return read;
+        return (read, done.Task);
     }
 
     public void Receive(NodeId from, Reply reply)
@@ -118,6 +120,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     {
         if (!Count(_cluster.Self, seen, chosen, isOfGrain: true)) Settle();
     }
+
+    private static TaskCompletionSource<ProvenEntry?> NewResult() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private void ReceiveFromOwner(NodeId owner, PeerReply reply)
     {
@@ -289,11 +294,16 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private void End()
     {
         _timer?.Dispose();
-        if (_tally.Verdict == ReadVerdict.Chosen)
-            _done.SetResult(new(_tally.Entry) { Epoch = Epoch, IsByGrain = _isByGrain });
-        else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) _done.SetResult(null);
+
+        // A slow peer's pending reply keeps this object alive. No memory budget covers its values after the end.
+        var done = _done!;
+        var entry = _tally.Entry;
+        _done = null;
+        _tally.DropEntries();
+        if (_tally.Verdict == ReadVerdict.Chosen) done.SetResult(new(entry) { Epoch = Epoch, IsByGrain = _isByGrain });
+        else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) done.SetResult(null);
         else
-            new QuorumRead(_cluster, _key, _deadline, _done)
+            new QuorumRead(_cluster, _key, _deadline, done)
             {
                 Epoch = _tally.StaleEpoch,
                 Turn = Turn + 1,

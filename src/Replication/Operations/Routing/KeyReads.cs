@@ -57,9 +57,9 @@ internal sealed class KeyReads(
         if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner, held);
         if (local.Grains is not { } grains || !UsesGrain(grains, key, out var activeKey))
             return QuorumRead.RunAsync(cluster, key, deadline, held: held);
-        var read = QuorumRead.ForOwnGrain(cluster, key, deadline, held);
+        var (read, result) = QuorumRead.ForOwnGrain(cluster, key, deadline, held);
         grains.Read(key, activeKey, read);
-        return read.Task;
+        return result;
     }
 
     /// <summary>
