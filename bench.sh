@@ -6,7 +6,10 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 usage() {
   cat <<'TEXT'
 ./bench.sh [parts] [options]           default: put to start, in an hour and a half; see bench/README.md
-  service                              1, 64 and 1,024 callers that share a client: Orleans, HTTP, or gRPC to etcd
+  service [--baseline CLONE,...]       1, 64 and 1,024 callers that share a client, compared with etcd or with published
+       [--loads puts,gets,new-keys,    clones of other versions, in 13 rounds of shuffled one-second turns after a
+         transactions,shared-key]      warm-up of 30 s. --loads, --via and --clients restrict the run
+       [--via orleans,http]
   overload                             puts at fixed rates above the capacity, a burst and a pause; it needs root
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
@@ -104,7 +107,13 @@ if [[ ${arguments[0]:-} == micro ]]; then
     --filter "${arguments[1]:-*}" "${arguments[@]:2}"
 fi
 
-for system in $(tr , ' ' <<<"${systems:-store,etcd,etcd-grpc,redis,redis-wait,nats,ceiling}"); do
+# Succeeds if the command line has this part or option.
+has() { [[ " ${arguments[*]:-} " == *" $1 "* ]]; }
+
+defaults=store,etcd,etcd-grpc,redis,redis-wait,nats,ceiling
+if has service; then defaults=store,etcd-grpc; fi
+if has service && has --baseline; then defaults=store; fi
+for system in $(tr , ' ' <<<"${systems:-$defaults}"); do
   read -r program package < <(program_of "$system")
   if [[ -z ${program:-} ]] || command -v "$program" >/dev/null; then
     chosen=${chosen:+$chosen,}$system
@@ -121,7 +130,7 @@ if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
 # A service would not be set up like that, so its parts keep the runtime's defaults.
-if [[ ! " ${arguments[*]:-} " =~ " service "|" fleet "|" overload " ]]; then
+if ! has service && ! has fleet && ! has overload; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
 exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \

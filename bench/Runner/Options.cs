@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Runner.Parts;
 
 namespace OrleansKv.Runner;
 
@@ -74,7 +75,14 @@ internal sealed record Options
     /// <summary>Longest warm-up of a system; it ends earlier when its rate no longer grows.</summary>
     public int WarmSeconds { get; init; } = 90;
 
-    public IReadOnlyList<int> Clients { get; init; } = [1, 64];
+    /// <summary>The numbers of concurrent callers. Null: each part has its own default.</summary>
+    public IReadOnlyList<int>? Clients { get; init; }
+
+    /// <summary>The kinds of calls that "service" measures.</summary>
+    public IReadOnlyList<string> Loads { get; init; } = ServiceLoad.Kinds;
+
+    /// <summary>The clients through which "service" calls this store.</summary>
+    public IReadOnlyList<string> Via { get; init; } = [Contender.Orleans, Contender.Http];
 
     public long Keys { get; init; } = 1_000;
 
@@ -89,13 +97,13 @@ internal sealed record Options
     /// <summary>The data sets of "size".</summary>
     public IReadOnlyList<string> Sets { get; init; } = ["small", "large", "json"];
 
-    /// <summary>A built clone of another version, for "size" and for the system "baseline".</summary>
-    public string? Baseline { get; init; }
+    /// <summary>Published clones of other versions. The system "baseline" is the first of them.</summary>
+    public IReadOnlyList<string> Baselines { get; init; } = [];
 
     /// <summary>Seconds after which "size" abandons a step.</summary>
     public int Patience { get; init; } = 1800;
 
-    /// <summary>The first of 200 ports.</summary>
+    /// <summary>The first of 200 ports. Each baseline takes 40 more.</summary>
     public int Port { get; init; } = 26_000;
 
     /// <summary>Data folders and logs of all systems: the disk under it is what is measured.</summary>
@@ -111,6 +119,7 @@ internal sealed record Options
         var options = new Options { Root = root, Home = home };
         var parts = new List<string>();
         var rest = new Queue<string>(arguments);
+        if (rest.Contains(Service)) options = options with { Rounds = 13, Seconds = 1, WarmSeconds = 30 };
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
@@ -142,13 +151,28 @@ internal sealed record Options
         "--put-rate" => this with { PutRate = Number(word, rest) },
         "--get-rate" => this with { GetRate = Number(word, rest) },
         "--sets" => this with { Sets = Text(word, rest).Split(',') },
-        "--baseline" => this with { Baseline = Path.GetFullPath(Text(word, rest)) },
+        "--baseline" => this with { Baselines = [.. Baselines, .. Text(word, rest).Split(',').Select(CloneAt)] },
+        "--loads" => this with { Loads = Names(word, rest, ServiceLoad.Kinds) },
+        "--via" => this with { Via = Names(word, rest, [Contender.Orleans, Contender.Http]) },
         "--patience" => this with { Patience = Number(word, rest) },
         "--port" => this with { Port = Number(word, rest) },
         "--clients" => this with { Clients = [.. Text(word, rest).Split(',').Select(t => Number(word, t))] },
         "--systems" => this with { Systems = Text(word, rest).Split(',') },
         _ => throw new BenchException($"'{word}' is neither a part nor an option; see ./bench.sh --help"),
     };
+
+    private static string CloneAt(string folder) =>
+        Directory.Exists(Path.Combine(folder, "src/Silo/bin/Release/net10.0/publish"))
+            ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))
+            : throw new BenchException($"--baseline takes a clone. Run 'dotnet publish src/Silo' in '{folder}' first.");
+
+    private static string[] Names(string word, Queue<string> rest, string[] known)
+    {
+        string[] names = [.. Text(word, rest).Split(',').Distinct()];
+        return names.Except(known).FirstOrDefault() is { } unknown
+            ? throw new BenchException($"{word} takes {string.Join(',', known)}, not '{unknown}'")
+            : names;
+    }
 
     private static int Number(string word, Queue<string> rest) => Number(word, Text(word, rest));
 

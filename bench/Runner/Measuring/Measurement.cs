@@ -22,6 +22,15 @@ internal static class Figure
     /// <summary>Microseconds of processor time of the three servers for an operation.</summary>
     public const string Cpu = "cpu";
 
+    /// <summary>The part of <see cref="Cpu"/> that is spent in user mode.</summary>
+    public const string UserCpu = "user";
+
+    /// <summary>The part of <see cref="Cpu"/> that is spent in the kernel.</summary>
+    public const string KernelCpu = "kernel";
+
+    /// <summary>Bytes that all servers together allocate on the managed heap per operation.</summary>
+    public const string Allocated = "allocated";
+
     /// <summary>
     /// Microseconds of processor time of the load generator for an operation. The servers lack that time.
     /// </summary>

@@ -6,7 +6,7 @@ namespace OrleansKv.Runner.Measuring;
 /// <summary>Reads the servers' counters before and after a load and adds its costs to its figures.</summary>
 internal sealed class Meter(Cluster cluster)
 {
-    private readonly double[] _cpu = Cpu(cluster);
+    private readonly CpuTime[] _cpu = Cpu(cluster);
     private readonly long _written = Disks.WrittenBytes;
     private readonly double _switches = Switches(cluster);
     private readonly TimeSpan _ownCpu = Environment.CpuUsage.TotalTime;
@@ -19,9 +19,11 @@ internal sealed class Meter(Cluster cluster)
         figures[Figure.PrivateMemory] = cluster.Servers.Max(s => s.PrivateMegabytes);
         if (operations == 0) return;
         figures[Figure.ClientBytes] = (GC.GetTotalAllocatedBytes() - _allocated) / operations;
-        var cpu = Cpu(cluster).Zip(_cpu, (now, before) => (now - before) * 1e6 / operations).ToList();
-        figures[Figure.Cpu] = cpu.Sum();
-        figures[Figure.BusiestCpu] = cpu.Max();
+        var cpu = Cpu(cluster).Zip(_cpu, (now, before) => now - before).ToList();
+        figures[Figure.Cpu] = cpu.Sum(server => server.Total) * 1e6 / operations;
+        figures[Figure.UserCpu] = cpu.Sum(server => server.User) * 1e6 / operations;
+        figures[Figure.KernelCpu] = cpu.Sum(server => server.Kernel) * 1e6 / operations;
+        figures[Figure.BusiestCpu] = cpu.Max(server => server.Total) * 1e6 / operations;
         figures[Figure.Written] = (Disks.WrittenBytes - _written) / operations;
         figures[Figure.Switches] = (Switches(cluster) - _switches) / operations;
         figures[Figure.ClientCpu] = (Environment.CpuUsage.TotalTime - _ownCpu).TotalMicroseconds / operations;
@@ -29,7 +31,7 @@ internal sealed class Meter(Cluster cluster)
 
     public static double Memory(Cluster cluster) => cluster.Servers.Max(s => s.MemoryMegabytes);
 
-    private static double[] Cpu(Cluster cluster) => [.. cluster.Servers.Select(s => s.CpuSeconds)];
+    private static CpuTime[] Cpu(Cluster cluster) => [.. cluster.Servers.Select(s => s.Cpu)];
 
     private static double Switches(Cluster cluster) => cluster.Servers.Sum(s => s.ThreadSwitches);
 }

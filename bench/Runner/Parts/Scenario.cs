@@ -32,7 +32,7 @@ internal sealed record Scenario(string Id, Func<Cluster, int, Task<Dictionary<st
 
     private static IEnumerable<Scenario> Sweep(Workload workload, double rate, Options options)
     {
-        foreach (var clients in options.Clients) yield return Closed(workload, clients, options);
+        foreach (var clients in options.Clients ?? [1, ManyClients]) yield return Closed(workload, clients, options);
         yield return new($"{workload.Name}-rate", (cluster, _) => MeasureAsync(cluster, target =>
             new Generator(target, workload).OpenAsync(ManyClients, rate, TimeSpan.FromSeconds(options.Seconds))));
     }

@@ -67,7 +67,7 @@ internal static class SlowPart
         var reads = await SlowReads.BuildAsync(options.Home);
         var seed = Path.Combine(options.Home, "slow-seed.backup");
         await data.WriteSeedAsync(seed);
-        var version = name == Clusters.Baseline ? options with { Root = options.Baseline! } : options;
+        var version = name == Clusters.Baseline ? options with { Root = options.Baselines[0] } : options;
         using var cluster =
             new StoreCluster(version, name) { CacheMiB = CacheMiB, Restore = seed, Wrapper = reads.Wrapper };
         await cluster.StartAsync();

@@ -88,6 +88,9 @@ internal abstract class Cluster(string name, string home) : IDisposable
     /// <summary>Keys that only this node serves while it lives.</summary>
     public virtual bool IsServedBy(string key, int node) => true;
 
+    /// <summary>The bytes that all servers have allocated on the managed heap so far; null if unknown.</summary>
+    public virtual Task<double?> AllocatedBytesAsync() => Task.FromResult<double?>(null);
+
     public void Dispose()
     {
         Stop();

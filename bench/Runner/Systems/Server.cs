@@ -24,14 +24,17 @@ internal sealed partial class Server : IDisposable
 
     public bool HasEnded => _process.HasExited;
 
-    /// <summary>User and system time so far.</summary>
-    public double CpuSeconds
+    /// <summary>User and kernel time so far.</summary>
+    public double CpuSeconds => Cpu.Total;
+
+    public CpuTime Cpu
     {
         get
         {
             var stat = File.ReadAllText($"/proc/{Id}/stat");
             var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return (Number(fields[UserTimeAt]) + Number(fields[UserTimeAt + 1])) / HundredthsPerSecond;
+            return new(
+                Number(fields[UserTimeAt]) / HundredthsPerSecond, Number(fields[UserTimeAt + 1]) / HundredthsPerSecond);
         }
     }
 
@@ -146,4 +149,13 @@ internal sealed partial class Server : IDisposable
 
     [LibraryImport("libc", EntryPoint = "kill")]
     private static partial int Signal(int process, int signal);
+}
+
+/// <summary>CPU time in seconds.</summary>
+internal readonly record struct CpuTime(double User, double Kernel)
+{
+    public double Total => User + Kernel;
+
+    public static CpuTime operator -(CpuTime later, CpuTime earlier) =>
+        new(later.User - earlier.User, later.Kernel - earlier.Kernel);
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
@@ -49,13 +50,23 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
             return built.GetFiles("OrleansKv.*.dll")
                 .All(file => file.LastWriteTimeUtc <= File.GetLastWriteTimeUtc(Path.Combine(published, file.Name)))
                 ? Path.Combine(published, "OrleansKv.Silo.dll")
-                : throw new InvalidOperationException($"Run 'dotnet publish src/Silo' in {options.Root} first.");
+                : throw new BenchException($"Run 'dotnet publish src/Silo' in {options.Root} first.");
         }
     }
 
     /// <summary>Without silos no node owns a key: any may have been on its way through it.</summary>
     public override bool IsServedBy(string key, int node) =>
         options.IsWithoutSilos || Rendezvous.Owner(key, Voters) == Voters[node];
+
+    public override async Task<double?> AllocatedBytesAsync()
+    {
+        var pages = await Task.WhenAll(Nodes.Select(node => Patient.GetStringAsync($"http://{node}/_/metrics")));
+        var samples = pages.SelectMany(page => page.Split('\n'))
+            .Where(line => line.StartsWith("dotnet_gc_heap_total_allocated", StringComparison.Ordinal))
+            .Select(line => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture))
+            .ToList();
+        return samples.Count == Nodes.Count ? samples.Sum() : null;
+    }
 
     /// <summary>Runs a command of kv against this cluster.</summary>
     public Task<(double Seconds, double Megabytes)> KvAsync(string arguments, CancellationToken cancellation = default)

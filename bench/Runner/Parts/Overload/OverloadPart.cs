@@ -59,7 +59,7 @@ internal sealed class OverloadPart(Options options)
     private async Task MeasureStoreAsync()
     {
         using var store = new StoreCluster(options);
-        using var clients = new ServiceClients(store);
+        await using var clients = new ServiceClients(store);
         await store.StartAsync();
         var both = new[] { ("Orleans client", 1, clients.OverOrleans), ("HTTP client", 3, clients.OverHttp) };
 
@@ -68,7 +68,6 @@ internal sealed class OverloadPart(Options options)
             await OpenLoad.CapacityAsync(PutOf(await connecting.Value), options.WarmSeconds / 2.0);
         foreach (var (name, colour, connecting) in both)
             await MeasureAsync(name, colour, store, PutOf(await connecting.Value));
-        await clients.StopAsync();
 
         Func<Task<CallEnd>> PutOf(IKeyValueClient client) =>
             async () => EndOf(await client.TrySetAsync(Protocol.KeyName(AnyKey), Content));

@@ -31,7 +31,8 @@ internal static class SizePart
         var columns = new OrderedDictionary<string, BulkFigures>();
         if (options.Systems.Contains(Clusters.Store))
             await TakeAsync("store", Store(options));
-        if (options.Baseline is { } root) await TakeAsync("baseline", Store(options with { Root = root }));
+        foreach (var (name, root) in Clusters.BaselineNames(options).Zip(options.Baselines))
+            await TakeAsync(name, Store(options with { Root = root }));
         if (options.Systems.Contains(Clusters.Etcd) && (long)data.Keys * data.ValueBytes < EtcdQuota / 2)
             await TakeAsync("etcd", new EtcdSize(options, (EtcdCluster)Clusters.Make(Clusters.Etcd, options)));
         Directory.Delete(files, recursive: true);

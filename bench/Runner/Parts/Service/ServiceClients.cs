@@ -6,35 +6,26 @@ using OrleansKv.Runner.Systems;
 namespace OrleansKv.Runner.Parts;
 
 /// <summary>Both .NET clients of one cluster, each in a host of its own and with its default options.</summary>
-internal sealed class ServiceClients : IDisposable
+internal sealed class ServiceClients : IAsyncDisposable
 {
     private readonly IHost _orleans;
     private readonly IHost _http;
 
     public ServiceClients(StoreCluster store)
     {
-        Store = store;
         _orleans = HostWith(services => services.AddOrleansKv(cluster => cluster.UseGateways(store.Gateways)));
         _http = HostWith(services => services.AddOrleansKvHttp(o => o.Nodes.Add($"{store.Nodes[0]}")));
         OverOrleans = ClientOf(_orleans);
         OverHttp = ClientOf(_http);
     }
 
-    public StoreCluster Store { get; }
-
     public Lazy<Task<IKeyValueClient>> OverOrleans { get; }
 
     public Lazy<Task<IKeyValueClient>> OverHttp { get; }
 
-    /// <summary>Thaws the nodes, so that the Orleans client can disconnect from them, and stops that client.</summary>
-    public Task StopAsync()
+    public async ValueTask DisposeAsync()
     {
-        Store.Thaw();
-        return _orleans.StopAsync();
-    }
-
-    public void Dispose()
-    {
+        if (OverOrleans is { IsValueCreated: true, Value.IsCompletedSuccessfully: true }) await _orleans.StopAsync();
         _http.Dispose();
         _orleans.Dispose();
     }
