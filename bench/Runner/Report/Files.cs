@@ -8,17 +8,16 @@ internal static class Files
     private static readonly JsonSerializerOptions Json =
         new(JsonSerializerDefaults.Web) { WriteIndented = true };
 
-    /// <returns>The path of the page; a quick run is kept apart, its figures are of no use later.</returns>
+    /// <returns>The path of the page. It is in the home folder, which git ignores.</returns>
     public static string Write(Options options, ResultBook book)
     {
-        var folder = options.IsQuick
-            ? Path.Combine(options.Home, "results")
-            : Path.Combine(options.Root, "bench", "results");
+        var folder = Path.Combine(options.Home, "results");
         Directory.CreateDirectory(folder);
         var name = DateTime.UtcNow.ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
         if (options.Parts.Count < Options.AllParts.Length) name += "-" + string.Join('-', options.Parts);
         if (options.IsWithoutSilos) name += "-without-silos";
         if (options.HasSlowLinks) name += "-slow-links";
+        if (options.IsQuick) name += "-quick";
         var page = Path.Combine(folder, name + ".md");
         File.WriteAllText(page, Report.Of(options, book));
         File.WriteAllText(Path.ChangeExtension(page, ".json"), AsJson(options, book) + "\n");
