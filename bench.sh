@@ -5,48 +5,49 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 usage() {
   cat <<'TEXT'
-./bench.sh [parts] [options]           default: put to start, in an hour and a half; see bench/README.md
-  service [--baseline CLONE,...]       1, 64 and 1,024 callers that share a client, compared with etcd or with published
-       [--loads puts,gets,new-keys,    clones of other versions, in 13 rounds of shuffled one-second turns after a
-         transactions,shared-key]      warm-up of 30 s. --loads, --via and --clients restrict the run
-       [--via orleans,http]
-  overload                             puts at fixed rates above the capacity, a burst and a pause; it needs root
+./bench.sh [parts] [options]           default: the parts from put to start, in 90 minutes; see bench/README.md
   put get                              1 and 64 clients, and a fixed rate
   one-key inserts ycsb                 64 clients: one key; new keys; YCSB A, B, C, F
-  kill                                 a node is killed under load; with etcd, the leader
-  slow                                 a throttled node beside etcd; slow reads of --many-keys, which need cc
-  million start                        1,000,000 keys: speed, memory, start of a node
-  cold                                 seconds until a new cluster, and a restarted node, reach their rate
-  lists                                listings, a queue, expiry and clears, with --many-keys and a tenth of them
-  bulk                                 import, range, count, export, backup and restore beside etcd, 100,000 keys
-  size [--sets small,large,json]       a new node, backup, export, restore, counts: --many-keys, ten times that, and a
-       [--baseline CLONE]              fifth with 20 kB each; beside etcd and a built clone of another version. It needs
+  kill                                 kills a node under load; for etcd, the leader
+  million start                        1,000,000 keys: throughput, memory, and a node's startup time
+  service [--baseline CLONE,...]       64, 1 and 1,024 callers that share a .NET client, compared with etcd and the
+       [--loads puts,gets,new-keys,    textbook Orleans design, or with published clones of other versions: 13 rounds
+         transactions,shared-key]      of shuffled 1 s turns after a warm-up of 30 s. --loads, --via and --clients
+       [--via orleans,http]            restrict the run
+  failover                             the longest put after a silo is killed, compared with the textbook design
+  overload                             puts at fixed rates above capacity, a burst and a pause; needs root
+  slow                                 a throttled node, compared with etcd; slow reads of --many-keys, which need cc
+  cold                                 seconds until a new cluster, and a restarted node, reach full throughput
+  lists                                listings, a queue, expiry and clears, with --many-keys and 10% of them
+  bulk                                 import, range, count, export, backup and restore of 100,000 keys, and etcd's
+  size [--sets small,large,json]       a new node, backup, export, restore and counts with --many-keys, ten times as
+       [--baseline CLONE,...]          many, and a fifth as many of 20 kB; compared with etcd and other versions. Needs
        [--patience SECONDS]            30 GB of disk, and abandons a step after 1,800 s
-  fleet                                up to 10,000 watchers (a hundredth of --many-keys), a start together,
-                                       registration and a contended lock, beside etcd; it needs ulimit -Hn 20000
-  resp                                 the Redis port beside HTTP, etcd and Redis, also with pipelines
-  txn                                  transactions and a watch beside etcd's; slow syncs need cc and strace
+  fleet                                up to 10,000 watchers (1% of --many-keys), a simultaneous start, registration
+                                       and a contended lock, compared with etcd; needs ulimit -Hn 20000
+  resp                                 the Redis port compared with HTTP, etcd and Redis, also with pipelines
+  txn                                  transactions and a watch, compared with etcd; slow syncs need cc and strace
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
   grain-state stop [--grains N]        activations, and last states at a stop: embedded and Redis (see StopRun.cs)
-  grain-state streams [--queues N]     events of streams beside writes of grain state (see StreamRun.cs)
+  grain-state streams [--queues N]     stream events alongside writes of grain state (see StreamRun.cs)
   grain-state large                    a long journal, many subscribers and a large state, through a kill of all silos
-  micro [FILTER]                       micro-benchmarks of single parts
-  store [KEYS ROWS BYTES SECONDS]      commits of so many rows to one store (1000 12 280 5)
-  self-test                            tests of the load generator
+  micro [FILTER]                       microbenchmarks of single components
+  store [KEYS ROWS BYTES SECONDS]      commits of ROWS rows to one store (1000 12 280 5)
+  self-test                            tests of the load generator and its statistics
 
   --quick                              one round, one second per figure: checks that everything works
-  --rounds N                           rounds whose median is shown (default 6)
-  --seconds N  --warm N                seconds of each turn (3); of the warm-up, at most (90)
+  --rounds N                           rounds whose median is shown (default 6; service 13; failover 3)
+  --seconds N  --warm N                seconds of each turn (3); maximum seconds of the warm-up (90)
   --systems store,etcd                 measure only these, of: store etcd etcd-grpc redis redis-wait nats ceiling
-                                       (default: all that are installed), or baseline: the built --baseline CLONE
+                                       textbook (default: all that are installed), or baseline: the first --baseline
   --without-silos                      run the store's nodes without silos (no membership in the cluster file)
-  --slow-links                         1 ms more for a round trip between the nodes of the store, and of etcd
+  --slow-links                         add 1 ms to a round trip between the nodes of the store, and of etcd
   --no-build                           use the last build
   --clients 1,16,64,256   --keys N   --many-keys N   --put-rate N   --get-rate N   --port N
 
-  KV_BENCH_HOME    where all systems keep their data (default .bench/ here); never on tmpfs
+  KV_BENCH_HOME    the folder for all systems' data and for results (default .bench/ here); never on tmpfs
 TEXT
 }
 
@@ -67,6 +68,10 @@ program_of() {
     etcd | etcd-grpc) echo etcd etcd-server ;;
     redis | redis-wait) echo redis-server redis-server ;;
     nats) echo nats-server nats-server ;;
+    textbook)
+      local installed=(/usr/lib/postgresql/*/bin/postgres)
+      echo "${installed[0]}" postgresql
+      ;;
   esac
 }
 
@@ -85,7 +90,8 @@ done
 home=${KV_BENCH_HOME:-$root/.bench}
 mkdir -p "$home" || exit 1
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
-command -v dotnet >/dev/null && dotnet --list-sdks | grep -q '^1[0-9]\.' || fail 'The .NET 10 SDK is required: https://dotnet.microsoft.com/download/dotnet/10.0'
+command -v dotnet >/dev/null && dotnet --list-sdks | grep -q '^1[0-9]\.' ||
+  fail 'The .NET 10 SDK is required: https://dotnet.microsoft.com/download/dotnet/10.0'
 
 if [[ ${arguments[0]:-} == self-test ]]; then
   exec dotnet test "$root/bench/Load.Tests" -c Release --nologo
@@ -111,7 +117,8 @@ fi
 has() { [[ " ${arguments[*]:-} " == *" $1 "* ]]; }
 
 defaults=store,etcd,etcd-grpc,redis,redis-wait,nats,ceiling
-if has service; then defaults=store,etcd-grpc; fi
+if has failover; then defaults=store,textbook; fi
+if has service; then defaults=store,etcd-grpc,textbook; fi
 if has service && has --baseline; then defaults=store; fi
 for system in $(tr , ' ' <<<"${systems:-$defaults}"); do
   read -r program package < <(program_of "$system")
@@ -127,10 +134,11 @@ build bench/Runner
 build src/Silo publish # precompiled, as it is deployed
 if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
+if [[ $chosen == *textbook* ]]; then build bench/Textbook publish; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
 # A service would not be set up like that, so its parts keep the runtime's defaults.
-if ! has service && ! has fleet && ! has overload; then
+if ! has service && ! has failover && ! has fleet && ! has overload; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
 exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \

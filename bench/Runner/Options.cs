@@ -49,6 +49,9 @@ internal sealed record Options
     /// <summary>Measures both .NET clients beside etcd's gRPC. Runs only when it is named.</summary>
     public const string Service = "service";
 
+    /// <summary>Measures the longest put after a silo is killed. Runs only when it is named.</summary>
+    public const string Failover = "failover";
+
     /// <summary>Measures callers that do not wait, beside etcd's gRPC. Runs only when it is named.</summary>
     public const string Overload = "overload";
 
@@ -119,12 +122,13 @@ internal sealed record Options
         var options = new Options { Root = root, Home = home };
         var parts = new List<string>();
         var rest = new Queue<string>(arguments);
+        if (rest.Contains(Failover)) options = options with { Rounds = 3 };
         if (rest.Contains(Service)) options = options with { Rounds = 13, Seconds = 1, WarmSeconds = 30 };
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
             if (word is Soak or Lists or Fleet or Resp or Cold or Slow or Bulk or Size or Txn or DotNet or Service
-                or Overload || AllParts.Contains(word))
+                or Failover or Overload || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);
         }

@@ -18,6 +18,7 @@ try
     var machine = MachineFacts.Of(options);
     foreach (var (name, value) in machine) Console.WriteLine($"{name}: {value}");
     if (options.Has(Options.Service)) await ServicePart.RunAsync(options);
+    if (options.Has(Options.Failover)) await FailoverPart.RunAsync(options);
     if (options.Has(Options.Overload)) await new OverloadPart(options).RunAsync();
     if (options.Has(Options.Lists)) await ListsPart.RunAsync(options);
     if (options.Has(Options.Fleet)) await FleetPart.RunAsync(options);

@@ -31,7 +31,7 @@ internal sealed class Meter(Cluster cluster)
 
     public static double Memory(Cluster cluster) => cluster.Servers.Max(s => s.MemoryMegabytes);
 
-    private static CpuTime[] Cpu(Cluster cluster) => [.. cluster.Servers.Select(s => s.Cpu)];
+    private static CpuTime[] Cpu(Cluster cluster) => [.. cluster.CpuTimes()];
 
     private static double Switches(Cluster cluster) => cluster.Servers.Sum(s => s.ThreadSwitches);
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using OrleansKv.Runner.Systems;
 
 namespace OrleansKv.Runner.Report;
 
@@ -50,6 +51,7 @@ internal static class MachineFacts
             Output("etcd", "--version")?.Split('\n')[0].Replace(" Version:", ""),
             Output("redis-server", "--version")?.Split(" sha")[0].Replace(" server v=", " "),
             Output("nats-server", "--version")?.Replace("nats-server: v", "NATS "),
+            PostgresServers.Version,
         }
         where line is not null
         select line;

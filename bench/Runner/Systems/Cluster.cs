@@ -44,6 +44,7 @@ internal abstract class Cluster(string name, string home) : IDisposable
         if (Directory.Exists(Home)) Directory.Delete(Home, recursive: true);
         Directory.CreateDirectory(Home);
         Prepare();
+        await StartDependenciesAsync();
         if (fill is not null) await fill();
         for (var node = 0; node < Size; node++) Run(node);
         for (var node = 0; node < Size; node++) await ReadyAsync(node);
@@ -91,7 +92,10 @@ internal abstract class Cluster(string name, string home) : IDisposable
     /// <summary>The bytes that all servers have allocated on the managed heap so far; null if unknown.</summary>
     public virtual Task<double?> AllocatedBytesAsync() => Task.FromResult<double?>(null);
 
-    public void Dispose()
+    /// <summary>The CPU time of each server so far, including the servers of a database behind them.</summary>
+    public virtual IEnumerable<CpuTime> CpuTimes() => Servers.Select(server => server.Cpu);
+
+    public virtual void Dispose()
     {
         Stop();
         Http.Dispose();
@@ -102,6 +106,9 @@ internal abstract class Cluster(string name, string home) : IDisposable
     protected virtual void Prepare()
     {
     }
+
+    /// <summary>Starts other servers that the nodes need, such as a database.</summary>
+    protected virtual Task StartDependenciesAsync() => Task.CompletedTask;
 
     /// <summary>What is left to do when all nodes are ready.</summary>
     protected virtual Task FormAsync() => Task.CompletedTask;

@@ -12,6 +12,7 @@ internal static class Clusters
     public const string RedisWait = "redis-wait";
     public const string Nats = "nats";
     public const string Ceiling = "ceiling";
+    public const string Textbook = "textbook";
 
     public static Cluster Make(string name, Options options) => name switch
     {
@@ -25,6 +26,7 @@ internal static class Clusters
         Redis => new RedisCluster(name, options, options.Port + 110, replicas: 0),
         RedisWait => new RedisCluster(name, options, options.Port + 120, replicas: 2),
         Nats => new NatsCluster(options),
+        Textbook => throw new BenchException($"The system '{name}' takes part only in 'service' and 'failover'"),
         _ => throw new BenchException($"There is no system '{name}'; see ./bench.sh --help"),
     };
 

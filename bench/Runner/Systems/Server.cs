@@ -12,6 +12,7 @@ internal sealed partial class Server : IDisposable
     private const int Continue = 18;
     private const int HundredthsPerSecond = 100; // USER_HZ, the unit of /proc/PID/stat
     private const int UserTimeAt = 11; // fields after the process name
+    private const int EndedChildrenTimeAt = 13;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(50);
     private static readonly HashSet<Server> Running = [];
@@ -27,16 +28,12 @@ internal sealed partial class Server : IDisposable
     /// <summary>User and kernel time so far.</summary>
     public double CpuSeconds => Cpu.Total;
 
-    public CpuTime Cpu
-    {
-        get
-        {
-            var stat = File.ReadAllText($"/proc/{Id}/stat");
-            var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return new(
-                Number(fields[UserTimeAt]) / HundredthsPerSecond, Number(fields[UserTimeAt + 1]) / HundredthsPerSecond);
-        }
-    }
+    public CpuTime Cpu => CpuOf($"{Id}", UserTimeAt);
+
+    /// <summary>Includes running and ended child processes. PostgreSQL does all of its work in those.</summary>
+    public CpuTime CpuWithChildren => File.ReadAllText($"/proc/{Id}/task/{Id}/children")
+        .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        .Aggregate(Cpu + CpuOf($"{Id}", EndedChildrenTimeAt), (sum, child) => sum + CpuOfChild(child));
 
     /// <summary>How often one of its threads left a processor so far; without threads that have ended.</summary>
     public double ThreadSwitches => Directory.EnumerateDirectories($"/proc/{Id}/task")
@@ -129,6 +126,26 @@ internal sealed partial class Server : IDisposable
     private static bool IsOfTheGenerator(string name) =>
         name.StartsWith("DOTNET_SYSTEM_NET_SOCKETS", StringComparison.Ordinal);
 
+    /// <param name="at">The field of /proc/PID/stat with a user time. The matching kernel time follows it.</param>
+    private static CpuTime CpuOf(string process, int at)
+    {
+        var stat = File.ReadAllText($"/proc/{process}/stat");
+        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+        return new(Number(fields[at]) / HundredthsPerSecond, Number(fields[at + 1]) / HundredthsPerSecond);
+    }
+
+    private static CpuTime CpuOfChild(string process)
+    {
+        try
+        {
+            return CpuOf(process, UserTimeAt);
+        }
+        catch (IOException)
+        {
+            return default; // the child has just ended
+        }
+    }
+
     private string Line(string file, string name) =>
         File.ReadLines($"/proc/{Id}/{file}")
             .First(line => line.StartsWith(name, StringComparison.Ordinal))[name.Length..];
@@ -155,6 +172,9 @@ internal sealed partial class Server : IDisposable
 internal readonly record struct CpuTime(double User, double Kernel)
 {
     public double Total => User + Kernel;
+
+    public static CpuTime operator +(CpuTime one, CpuTime other) =>
+        new(one.User + other.User, one.Kernel + other.Kernel);
 
     public static CpuTime operator -(CpuTime later, CpuTime earlier) =>
         new(later.User - earlier.User, later.Kernel - earlier.Kernel);

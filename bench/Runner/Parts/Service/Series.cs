@@ -7,7 +7,7 @@ namespace OrleansKv.Runner.Parts;
 /// <param name="generator">Serves all turns, so that a new key is never inserted twice.</param>
 internal sealed class Series(ServiceLoad load, Contender contender, Generator generator)
 {
-    /// <summary>Unmeasured load before a turn. It refills the CPU caches, and lets the previous system finish.</summary>
+    /// <summary>Unmeasured load before a turn. It warms the CPU caches, and lets the last system finish.</summary>
     private static readonly TimeSpan LeadIn = TimeSpan.FromSeconds(0.2);
 
     private readonly List<Dictionary<string, double>> _turns = [];

@@ -13,8 +13,8 @@ internal sealed class ServiceClients : IAsyncDisposable
 
     public ServiceClients(StoreCluster store)
     {
-        _orleans = HostWith(services => services.AddOrleansKv(cluster => cluster.UseGateways(store.Gateways)));
-        _http = HostWith(services => services.AddOrleansKvHttp(o => o.Nodes.Add($"{store.Nodes[0]}")));
+        _orleans = ClientHost.With(services => services.AddOrleansKv(cluster => cluster.UseGateways(store.Gateways)));
+        _http = ClientHost.With(services => services.AddOrleansKvHttp(o => o.Nodes.Add($"{store.Nodes[0]}")));
         OverOrleans = ClientOf(_orleans);
         OverHttp = ClientOf(_http);
     }
@@ -30,25 +30,10 @@ internal sealed class ServiceClients : IAsyncDisposable
         _orleans.Dispose();
     }
 
-    private static IHost HostWith(Action<IServiceCollection> register)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(new());
-        register(builder.Services.AddSingleton<IHostLifetime, NoLifetime>());
-        return builder.Build();
-    }
-
     /// <summary>The host starts with the first call, when the nodes are up.</summary>
     private static Lazy<Task<IKeyValueClient>> ClientOf(IHost host) => new(async () =>
     {
         await host.StartAsync();
         return host.Services.GetRequiredService<IKeyValueClient>();
     });
-
-    /// <summary>The default lifetime would keep Ctrl+C from ending the benchmark.</summary>
-    private sealed class NoLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }

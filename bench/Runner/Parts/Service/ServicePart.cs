@@ -20,13 +20,7 @@ internal static class ServicePart
     {
         if (options.IsWithoutSilos) throw new BenchException("The Orleans client needs nodes with silos");
         await using var contenders = new Contenders(options);
-        foreach (var cluster in contenders.AllClusters)
-        {
-            Console.WriteLine($"starting {cluster.Name}");
-            await cluster.StartAsync();
-            var keys = Workload.Puts(ServiceLoad.StoredKeys(options));
-            await new Generator(new(cluster.Nodes, cluster.Protocol), keys).FillAsync(Comparison.Clients);
-        }
+        await contenders.StartAsync();
         var all = Plan(options, contenders.All);
         await WarmUpAsync(options, all);
         for (var round = 1; round <= options.Rounds; round++)

@@ -10,9 +10,12 @@ namespace OrleansKv.Runner.Parts;
 internal static class ServiceReport
 {
     private const string Legend =
-        "rate: calls per second. p50, p99: ms. cpu = user + kernel: us of all servers per call. allocated: bytes of\n"
-        + "all servers per call. memory, private: MB of the largest server. Figures are medians of the rounds. Ratios\n"
-        + "are taken within each round, and shown as median (lower quartile to upper quartile).\n";
+        """
+        rate: calls per second. p50, p99: ms. cpu = user + kernel: us per call of all servers, including a database.
+        allocated: bytes per call of all silos. memory, private: MB of the largest node, without a database.
+        Figures are medians of the rounds. Ratios are taken within each round: median (lower to upper quartile).
+
+        """;
 
     private static readonly string[] Medians =
     [
@@ -33,13 +36,14 @@ internal static class ServiceReport
             string[][] ratios = [.. Pairs([.. load]).Select(pair => RatiosOf(pair.One, pair.Other))];
             if (ratios.Length > 0) text.Append('\n').Append(Table.Of(["ratio", .. Ratios], ratios));
         }
-        string[][] promises =
-        [
-            .. all.Select(series => series.Contender.Cluster).Distinct()
-                .Select(cluster => new[] { cluster.Name, cluster.Promise }),
-        ];
-        return $"{text}\n{Legend}\n{Table.Of(["system", "when a put is acknowledged"], promises, isText: true)}";
+        return $"{text}\n{Legend}\n{Promises(all.Select(series => series.Contender.Cluster))}";
     }
+
+    /// <summary>A table of what each system has made durable when it acknowledges a put.</summary>
+    public static string Promises(IEnumerable<Cluster> clusters) => Table.Of(
+        ["system", "when a put is acknowledged"],
+        [.. clusters.DistinctBy(cluster => cluster.Name).Select(cluster => new[] { cluster.Name, cluster.Promise })],
+        isText: true);
 
     /// <summary>
     /// The store is compared with every other system, and each further baseline with the first one. Two versions of
