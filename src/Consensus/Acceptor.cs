@@ -22,8 +22,8 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// Stores an entry that is known to be chosen, even below a promise (rule R147). A promise only keeps lower ballots
-    /// from being chosen unseen, and every higher term builds on this entry anyway.
+    /// Stores an entry that is known to be chosen, even below the promised ballot (rule R147). This is safe: a promise
+    /// only stops lower ballots from being chosen later, and every higher term already builds on this entry.
     /// </summary>
     /// <param name="chosen">The caller must know that this replica has not erased a later entry of the key.</param>
     public static Step Learn(ReplicaState state, Register? row, Request.Accept chosen)
@@ -31,14 +31,14 @@ public static class Acceptor
         var step = On(state, row, chosen);
         if (step.Reply is not Reply.Rejected rejected) return step;
 
-        // This replica may have reported an older value with its promise. If it now completed the set of voters that
-        // hold the tombstone, the others could erase it before they promise, and that proposer would adopt the value.
+        // Do not learn a tombstone: this replica's promise may have reported an older value. Once all voters held the
+        // tombstone, the others could erase it before they promise, and that proposer would adopt the old value.
         if (chosen.Entry.IsVacant) return step;
 
         // The row has a later entry, which may be chosen by this replica's vote. Overwriting it would lose that write.
         if (row?.Entry?.Epoch == chosen.Epoch && row.Accepted > chosen.Ballot) return step;
 
-        // The promise stays. With the entry's ballot in its place, an old proposer could get this replica's vote.
+        // Keep the promise. If it were lowered to the entry's ballot, an old proposer could get this replica's vote.
         return new(step.State, new Register(rejected.Promised, chosen.Ballot, chosen.Entry), Reply.Acceptance.Instance);
     }
 
@@ -104,8 +104,8 @@ public static class Acceptor
         };
 
     /// <summary>
-    /// Removes a row and raises the floor to everything the row knew (rule R27). If the row has changed since the
-    /// decision to erase it, it is kept.
+    /// Removes a row, and raises the floor to cover the row's ballots and revision (rule R27). The row is kept if it
+    /// has changed since the decision to erase it.
     /// </summary>
     /// <param name="accepted">The accepted ballot on which the decision was based.</param>
     public static Step Erase(ReplicaState state, Register row, Ballot accepted)
@@ -121,9 +121,9 @@ public static class Acceptor
     }
 
     /// <summary>
-    /// Raises the lower bound for future revisions, and reports the clear epoch in the same step. So every promise that
-    /// lacked the new bound was made in an epoch up to the reported one (rule R42). The ballot of the floor is kept,
-    /// because nothing was erased.
+    /// Raises the lower bound for future revisions, and reports the clear epoch in the same step. Any promise that was
+    /// made without the new bound therefore has at most the reported epoch (rule R42). The floor's ballot does not
+    /// change, because nothing was erased.
     /// </summary>
     private static Step Raise(ReplicaState state, Register? row, long revision)
     {
@@ -136,7 +136,7 @@ public static class Acceptor
     {
         if (row is not { } held) return new(state, row, Reply.Acceptance.Instance);
 
-        // This promise may be the only sign of a stranded change. In the floor, no voter would notice it (rule R165).
+        // This promise may be the only trace of an undecided write. In the floor, it would go unnoticed (rule R165).
         if (held.Promised > held.Accepted && ControlKeys.Contain(m.Key))
             return new(state, row, new Reply.Rejected(held.Promised));
         var isLive = held.Entry is { IsVacant: false } entry && entry.Epoch == state.Epoch;
@@ -161,9 +161,9 @@ public static class Acceptor
         var state = Divided(before, m.Voters);
         var promised = Ballot.Max(Ballot.Max(state.Floor.Ballot, state.Seal), state.Shares.Of(m.Ballot.Node));
 
-        // The term must be above everything that is promised for keys without a row, as a key's prepare must (R56).
+        // Like the prepare of one key, this one must not be below anything promised for keys without a row (R56).
         if (m.Ballot < promised) return new(before, row, new Reply.Rejected(promised));
-        // A repeated request must not move the term among the others: that would be a change, and cost a commit.
+        // A repeated request must not reorder the stored terms: that would change the state, and cost a commit.
         var isRepeated = m.Ballot == state.Shares.Of(m.Ballot.Node);
         var next = isRepeated ? state : state with { Shares = state.Shares.With(m) };
         return new(next, row, new Reply.CurrentEpoch(state.Epoch));
@@ -189,7 +189,7 @@ public static class Acceptor
         if (m.Entry.Epoch != m.Epoch)
             throw new InvalidOperationException("An accept must carry the epoch of its entry.");
 
-        // A duplicate is acknowledged even after a higher promise: a refusal would claim that it was never stored.
+        // A duplicate is acknowledged even after a higher promise: a rejection would imply it was never stored.
         if (row is { } held && held.Accepted == m.Ballot) return new(state, row, Reply.Acceptance.Instance);
         var promised = Promised(state, row, m.Key);
 

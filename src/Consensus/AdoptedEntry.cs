@@ -12,8 +12,8 @@ public sealed class AdoptedEntry
     public Entry? Entry { get; private set; }
 
     /// <summary>
-    /// The highest revision of all entries and floors in the quorum: where the register starts if no promise had
-    /// an entry (rule R14).
+    /// The highest revision of all entries and floors in the quorum. If no promise had an entry, the key's revisions
+    /// continue from here (rule R14).
     /// </summary>
     public long HighestRevision { get; private set; }
 

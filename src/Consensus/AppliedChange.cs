@@ -1,9 +1,9 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>A change whose id an entry keeps, with its result.</summary>
+/// <summary>An applied change and its result, which the entry keeps so that it can recognize a retry.</summary>
 /// <param name="Number">
-/// What it returned, such as the sum of an increment. A retry gets this number, even if the value has changed since
-/// (rule R18).
+/// The number that the change returned, such as the sum of an increment. A retry gets this number, even if the value
+/// has changed since (rule R18).
 /// </param>
 /// <param name="SentBy">
 /// An upper bound for when the applied attempt was sent, in Unix milliseconds (rule R60); 0: not recorded.

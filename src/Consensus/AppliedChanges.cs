@@ -21,7 +21,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     private const byte ReturnedValue = 16;
     private const byte HasValue = 32;
 
-    /// <summary>The most bytes of one encoded change, without the value that it returned.</summary>
+    /// <summary>The maximum size of one encoded change in bytes, not counting its returned value.</summary>
     private const int LongestChange = 56;
 
     private readonly ReadOnlyMemory<byte> _bytes;
@@ -84,7 +84,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
     /// Encodes the changes up to a revision. A change of more than <paramref name="longest"/> bytes is written without
     /// the value that it returned.
     /// </summary>
-    /// <param name="written">Receives their ids.</param>
+    /// <param name="written">Receives the ids of the changes that were written.</param>
     internal void WriteUpTo(ByteWriter to, long revision, int longest, IdFilter written)
     {
         for (var from = new ByteReader(_bytes.Span); from.Remaining > 0;)
@@ -98,7 +98,7 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
         }
     }
 
-    /// <summary>Trims the changes to the given size: the oldest lose the values that they returned.</summary>
+    /// <summary>Shrinks the list to the given size by dropping returned values, oldest first.</summary>
     public AppliedChanges Within(int bytes)
     {
         if (Bytes <= bytes) return this;

@@ -1,13 +1,13 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The number of a proposal, ordered lexicographically (rule R1). Counter, node and boot are its term: no two
-/// proposers, and no two lives of one node, ever share a term.
+/// The number of a proposal, ordered lexicographically (rule R1). Counter, node and boot identify its term, the range
+/// of ballots that one prepare covers. No two proposers share a term, even across restarts of a node.
 /// </summary>
 /// <param name="Boot">Incremented and synced at every start of the node.</param>
 /// <param name="Seq">
-/// 0 for the prepare, 1 and up for the accepts of the term. A share term (rule R56) is divided among the claims of its
-/// keys: each gets the next <see cref="TermLength"/> numbers as a term of its own.
+/// 0 for the prepare, 1 and up for the accepts of the term. A <see cref="ShareTerm"/> (rule R56) is subdivided: each
+/// key that is claimed under it gets the next <see cref="TermLength"/> numbers as its own term.
 /// </param>
 public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
 {
@@ -45,9 +45,7 @@ public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long 
 
     public Ballot Previous() => this with { Seq = Seq - 1 };
 
-    /// <summary>
-    /// Derives per-key term number n, counting from 1, from this term that a node prepared for all its keys.
-    /// </summary>
+    /// <summary>Returns per-key term number n, counting from 1, within this <see cref="ShareTerm"/>.</summary>
     public Ballot TermOfKey(long n) => this with { Seq = n * TermLength };
 
     public int CompareTo(Ballot other)

@@ -6,8 +6,8 @@ namespace OrleansKv.Consensus;
 public sealed record ChosenEntry(Ballot Ballot, Entry? Entry);
 
 /// <summary>A read that asks a proposer for its <see cref="ChosenEntry"/>.</summary>
-/// <param name="epoch">The clear epoch in which the reader counts its answers.</param>
-/// <param name="configurationEpoch">The configuration in which it counts them.</param>
+/// <param name="epoch">The clear epoch in which the reader counts replies.</param>
+/// <param name="configurationEpoch">The epoch of the voter configuration in which it counts them.</param>
 public abstract class ChosenQuery(long epoch, long configurationEpoch)
 {
     public long Epoch => epoch;
@@ -15,6 +15,6 @@ public abstract class ChosenQuery(long epoch, long configurationEpoch)
     public long ConfigurationEpoch => configurationEpoch;
 
     /// <summary>Receives the proposer's answer.</summary>
-    /// <param name="chosen">Null if the proposer has none to offer.</param>
+    /// <param name="chosen">Null if the proposer has no chosen entry to report.</param>
     public abstract void Take(ChosenEntry? chosen);
 }

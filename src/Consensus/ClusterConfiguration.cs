@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The voters of a cluster. Stored on every replica; every frame has the cluster id and configuration epoch (R34).
+/// The voters of a cluster. Every replica stores this, and every peer frame carries its id and epoch (rule R34).
 /// </summary>
 /// <param name="ConfigurationEpoch">1 when the cluster is formed; incremented twice by a change of the voters.</param>
 /// <param name="Voters">Ordered by name. In a joint configuration, those from before the change (rule R71).</param>
@@ -29,7 +29,7 @@ public sealed record ClusterConfiguration(
     /// </summary>
     public NodeSet Target => NamesOf(IsJoint ? Next : Voters);
 
-    /// <summary>The nodes whose disks the change adds, under a new name or an old one.</summary>
+    /// <summary>The nodes for which the change in progress adds a disk: new nodes and replacements.</summary>
     public NodeSet NewDisks => NamesOf(Next.Except(Voters));
 
     /// <summary>The names of all nodes of the cluster, joined by commas.</summary>
@@ -45,7 +45,7 @@ public sealed record ClusterConfiguration(
     /// <inheritdoc cref="Find(NodeId)"/>
     public Guid? DiskOf(NodeId node) => Find(node)?.DiskId;
 
-    /// <summary>Whether the disk has a vote.</summary>
+    /// <summary>Whether this disk of the node has a vote.</summary>
     public bool HasMember(NodeId node, Guid disk) => DiskOf(node) == disk;
 
     /// <summary>
@@ -115,6 +115,6 @@ public sealed record Voter(NodeId Node, Guid DiskId)
     /// Computes the boot number for this voter's ballots. A replacement disk counts its boots from 1 again, so each
     /// disk gets a separate range of numbers (rule R44).
     /// </summary>
-    /// <param name="boot">How often the disk has been opened.</param>
+    /// <param name="boot">The number of times that the disk has been opened.</param>
     public long BallotBoot(long boot) => ((Joined - 1) << 32) + boot;
 }

@@ -1,14 +1,14 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The system keys that hold an administrator's decisions. A change of these takes effect promptly or never, even if
-/// only an absent node has stored it (rules R163 to R166).
+/// The system keys that record an administrator's decisions. A change of such a key takes effect promptly or never,
+/// even if only an unreachable node has stored it (rules R163 to R166).
 /// </summary>
 public static class ControlKeys
 {
     private const string SuccessorPrefix = "_/membership/.next/";
 
-    /// <summary>The clear epoch that the last clear has asked for.</summary>
+    /// <summary>The key that holds the clear epoch requested by the latest clear.</summary>
     public static readonly Key ClearTarget = Of("_/membership/.clear");
 
     public static readonly Key Tokens = Of("_/tokens");

@@ -8,27 +8,25 @@ public abstract record Effect
     }
 
     /// <summary>
-    /// Sends a request to every voter; <see cref="Proposer.Receive"/> gets the replies with the round.
+    /// Sends a request to every voter. Pass each reply and the round to <see cref="Proposer.Receive"/>.
     /// </summary>
     /// <param name="Quorum">Only answers of its configuration epoch may be counted (rule R45).</param>
     public sealed record Broadcast(long Round, Request.OfKey Request, Quorum Quorum) : Effect;
 
     /// <summary>Completes an operation.</summary>
-    /// <param name="Entry">The chosen entry that the operation saw; null when none is proven chosen.</param>
+    /// <param name="Entry">The entry that the operation saw; null unless it is known to be chosen.</param>
     public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
 
-    /// <summary>Answers a read that has asked for the entry chosen last (rule R123).</summary>
+    /// <summary>Answers a read that asked the proposer for its latest chosen entry (rule R123).</summary>
     public sealed record Offer(ChosenQuery Query, ChosenEntry? Chosen) : Effect;
 
-    /// <summary>An older transaction waits for the lock of this execution: asks its node to abort it.</summary>
+    /// <summary>Asks a lock holder's node to abort it, because an older transaction waits (wound-wait).</summary>
     public sealed record Wound(SlotExecution Execution) : Effect;
 
     /// <summary>
     /// Reads the commit record of the transaction whose lock blocks this key, and releases the lock if the transaction
     /// is decided.
     /// </summary>
-    /// <param name="MustEnd">
-    /// Whether the operations have waited long enough: an execution that is still open is then aborted.
-    /// </param>
+    /// <param name="MustEnd">Whether the wait has timed out, so that an undecided transaction is aborted.</param>
     public sealed record Inquire(SlotExecution Execution, bool MustEnd) : Effect;
 }

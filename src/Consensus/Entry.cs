@@ -7,7 +7,8 @@ namespace OrleansKv.Consensus;
 /// The clear epoch under which it was written; under a later one it reads as absent (rule R23).
 /// </param>
 /// <param name="Revision">
-/// Increases with every change of the key, also across deletion and clear. It is the ETag. A lock keeps it.
+/// Increases with every change of the key, also across deletion and clear. Locking does not change it. Used as the
+/// ETag.
 /// </param>
 /// <param name="Value">Null: a tombstone.</param>
 /// <param name="ExpiresAt">
@@ -64,13 +65,13 @@ public sealed record Entry(
     public bool IsOnlyHistory => IsTombstone && Lock is null && HasPast;
 
     /// <summary>
-    /// Whether this is a tombstone that no delete has made: a read or a lock wrote it for a key without an entry.
+    /// Whether this tombstone was written by a read or a lock of a key without an entry, and not by a delete.
     /// </summary>
     public bool IsBlank => IsTombstone && Applied.Count == 0;
 
     /// <summary>
-    /// The highest revision that a client may have seen. A locked entry may stand for committed writes that it does not
-    /// show yet (rule R99).
+    /// The highest revision that a client may have seen. For a locked entry, this allows for writes that its
+    /// transaction has committed but not yet stored here (rule R99).
     /// </summary>
     public long HighestRevision => Lock is null ? Revision : Revision + Lock.Span;
 
@@ -86,7 +87,7 @@ public sealed record Entry(
     public bool IsExpiry => IsTombstone && ExpiresAt != 0;
 
     /// <summary>
-    /// The starting state of a key without an entry: it knows nothing of changes up to the base revision (rule R14).
+    /// The initial state of a key without an entry. It has no record of changes up to the base revision (rule R14).
     /// </summary>
     public static Entry Unwritten(long epoch, long baseRevision) =>
         new(epoch, baseRevision, null, 0, baseRevision, []);
@@ -105,7 +106,7 @@ public sealed record Entry(
     public bool IsOverdue(long unixMilliseconds) =>
         !IsTombstone && ExpiresAt != 0 && ExpiresAt <= unixMilliseconds;
 
-    /// <summary>The revision and the time back to which the entry has the id of every change.</summary>
+    /// <summary>The revision and the time after which the entry has the id of every applied change.</summary>
     internal IdHorizon Horizon => new(Since, new(SinceTime));
 
     /// <summary>

@@ -3,8 +3,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// The recent past of a key, which its entry carries (rule R130): an unbroken tail of its changes.
-/// <see cref="HistoryRules"/> says how it grows and shrinks.
+/// The recent revisions of a key, without gaps, which are stored in its entry (rule R130). <see cref="HistoryRules"/>
+/// says how the history grows and shrinks.
 /// </summary>
 /// <param name="Current">
 /// The last change. Its revision is that of the entry, unless a restore has raised the revision of a tombstone.
@@ -13,7 +13,7 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
 {
     private static readonly HistoryRule NoRule = new(0, 0, 0);
 
-    /// <summary>The change before the oldest one that is kept; revision 0: none is known.</summary>
+    /// <summary>The change just before the oldest retained one; revision 0 if none is known.</summary>
     public RevisionStamp Dropped { get; init; }
 
     /// <summary>Why the revision in <see cref="Dropped"/> is not kept.</summary>
@@ -22,19 +22,19 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
     /// <summary>The newest history policy that any change of the key has carried (rule R131).</summary>
     internal HistoryRule Rule { get; init; } = NoRule;
 
-    /// <summary>When the oldest revision was replaced, in Unix milliseconds. The past must not be empty.</summary>
+    /// <summary>When the oldest revision was replaced, in Unix milliseconds. Needs a non-empty past.</summary>
     internal long OldestReplacedAt
     {
         get
         {
             var next = Past.SecondTime() ?? Current.Time;
             if (next <= Current.Time) return next;
-            // Its successor has the time of a wrong clock, but it had been replaced by each later change (rule R152).
+            // A wrong clock stamped the next revision. Every later change is also a bound: take the earliest (R152).
             return Past.Stamps().Skip(1).Append(Current).Min(later => later.Time);
         }
     }
 
-    /// <summary>Reads the history that a backup holds. Versions of policies mean nothing in another cluster.</summary>
+    /// <summary>Decodes a history from a backup. Resets its policy version, which is cluster-specific.</summary>
     /// <exception cref="CodecException">The bytes are not a history.</exception>
     public static EntryHistory FromBackup(ReadOnlySpan<byte> saved)
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public static class FeatureLevel
 {
-    /// <summary>The level of a disk or a program that names none.</summary>
+    /// <summary>The level assumed for a disk or a release that states none.</summary>
     public const int First = 1;
 
     /// <summary>The lowest level at which this program votes and serves (rule R146). New disks begin there.</summary>

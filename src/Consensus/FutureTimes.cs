@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 internal static class FutureTimes
 {
     /// <summary>
-    /// The most milliseconds between the stamp of a change and its decision: the longest operation, and one round.
+    /// The maximum milliseconds from timestamping a change to deciding it: the longest operation plus one round.
     /// </summary>
     private const long LongestWait = 60_000;
 
@@ -15,7 +15,7 @@ internal static class FutureTimes
 
     /// <summary>Returns the entry with its future times lowered, except that of its newest id.</summary>
     /// <param name="now">
-    /// The latest time of the store, read after the entry was adopted. No clock was seen ahead of it for minutes.
+    /// An upper bound for the store's time, read after the entry was adopted. No clock has exceeded it for minutes.
     /// </param>
     /// <param name="hasWatchedAllClocks">See <see cref="IProposerClock.HasWatchedAllClocks"/>.</param>
     /// <returns>The entry itself if there is nothing to lower.</returns>
@@ -23,12 +23,12 @@ internal static class FutureTimes
     {
         AppliedChange[] ids = [.. entry.Applied];
 
-        // The new time must not precede any change of the key. Those with a wrong stamp are minutes old, and the others
-        // were decided soon after their stamps. The present would be safe too, but would fail the retry that waits.
+        // The new time must not precede any change of the key. Changes with a wrong timestamp are minutes old, and the
+        // others were decided soon after theirs. The current time would be safe too, but would fail the waiting retry.
         var lastPossible = ids.Select(id => id.SentBy).Where(time => !IsAhead(time, now)).DefaultIfEmpty().Max();
         var changedBy = Math.Clamp(lastPossible + LongestWait, now - LongestWait, now);
 
-        // A node that this one cannot reach may have stamped a change wrongly just now. Its retry would look new.
+        // An unreachable node may have just given a change a wrong timestamp. Its retry would then look new.
         if (!hasWatchedAllClocks) changedBy = now;
 
         // The newest id keeps its time for now. A key without a history shows that as the time of its revision, and a
@@ -43,6 +43,6 @@ internal static class FutureTimes
         return entry with { SinceTime = sinceTime, Applied = applied };
     }
 
-    /// <summary>Whether a time is later than any node with a right clock can have read by now.</summary>
+    /// <summary>Whether a time is later than any correct clock can show now.</summary>
     public static bool IsAhead(long time, long now) => time - now > Limits.ClockLeadMilliseconds;
 }

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>The lock of a transaction on an entry (docs/internals/protocol/transactions.md).</summary>
 /// <param name="ArrivedAt">
-/// Unix milliseconds at which its request arrived, the same for all its executions. It only decides who goes first.
+/// When the transaction's request arrived, in Unix milliseconds; the same for all executions. Only sets priority.
 /// </param>
 public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 {
@@ -15,8 +15,8 @@ public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
     public int Span { get; init; } = 1;
 
     /// <summary>
-    /// The lock's priority, oldest first. The order is total, so that of two transactions that wait for each other one
-    /// gives way.
+    /// The lock's priority, oldest first. The order is total, so one of two transactions that wait for each other is
+    /// always aborted.
     /// </summary>
     public (long, byte, int, long) Rank => (ArrivedAt, Execution.Node.Number, Execution.Slot, Execution.Revision);
 
@@ -24,14 +24,12 @@ public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 }
 
 /// <summary>
-/// Identifies one execution of a transaction by its slot, the system key that will hold its commit record. The
-/// execution is undecided while the slot has this revision.
+/// Identifies an execution (one attempt of a transaction to lock and commit) by its slot, the system key that will hold
+/// its commit record. The execution is undecided while the slot has this revision.
 /// </summary>
 public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
 {
-    /// <summary>
-    /// The number of commit-record keys of a node, and so the most executions that it runs at a time.
-    /// </summary>
+    /// <summary>The number of slots per node, which limits the node's concurrent executions.</summary>
     public const int Slots = 64;
 
     /// <summary>

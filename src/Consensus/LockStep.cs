@@ -11,8 +11,8 @@ public abstract record LockStep
     }
 
     /// <summary>
-    /// Locks the key for a transaction (rule R89). The key is locked if the chosen entry of the result has this lock. A
-    /// failed condition means: ask again, because the key may have another owner by now.
+    /// Locks the key for a transaction (rule R89). It has succeeded if the resulting chosen entry has this lock. After
+    /// a failed condition, send it again, because the key may have another owner by now.
     /// </summary>
     public sealed record Take(KeyLock Lock) : LockStep
     {
@@ -38,7 +38,7 @@ public abstract record LockStep
     /// <param name="Purges">
     /// Whether to remove all earlier revisions, and not only those that the policy no longer allows.
     /// </param>
-    /// <param name="Now">The earliest time of the store, in Unix milliseconds.</param>
+    /// <param name="Now">A lower bound for the store's current time, in Unix milliseconds.</param>
     public sealed record Trim(bool Purges, long Now = 0) : LockStep
     {
         /// <summary>The policy to trim by; null in a purge, which is the only trim that is forwarded.</summary>

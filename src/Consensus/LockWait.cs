@@ -10,10 +10,10 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
     private long _since;
     private bool _hasOlderWaiter;
 
-    /// <summary>When <see cref="Tick"/> is due; MaxValue: never.</summary>
+    /// <summary>When <see cref="Tick"/> is due; MaxValue if never.</summary>
     public long WakeAt { get; private set; } = long.MaxValue;
 
-    /// <summary>Notes which operations a batch has left waiting.</summary>
+    /// <summary>Starts, continues or ends the wait, depending on whether a lock blocked this batch.</summary>
     public void After(Batch batch, long now)
     {
         if ((batch.HasWaiters ? batch.Entry.Lock : null) is not { } held)
@@ -36,11 +36,11 @@ internal sealed class LockWait(ProposerTiming timing, Queue<Effect> effects)
     public void Tick(long now)
     {
         if (now < WakeAt) return;
-        // Slow nodes hold locks longer, and must not be slowed further by reads of the slots.
+        // Back off: slow nodes hold locks longer, and polling their commit records would slow them further.
         var waited = now - _since;
         var end = _since + timing.LockPatience;
         WakeAt = Math.Min(now + Math.Min(waited, 4 * timing.LockPoll), now < end ? end : long.MaxValue);
-        // The holder ignores a wound between two rounds of locks.
+        // Repeat the abort request, because the holder ignores one that arrives between two rounds of locking.
         if (_hasOlderWaiter) effects.Enqueue(new Effect.Wound(_awaited!.Execution));
         effects.Enqueue(new Effect.Inquire(_awaited!.Execution, MustEnd: now >= end));
     }

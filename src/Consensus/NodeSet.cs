@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace OrleansKv.Consensus;
 
-/// <summary>A set of nodes: the bit of a node is 1 shifted by its number.</summary>
+/// <summary>A set of nodes as a bit mask, in which bit n stands for node number n.</summary>
 public readonly record struct NodeSet(uint Bits)
 {
     public static NodeSet Of(IEnumerable<NodeId> nodes) =>

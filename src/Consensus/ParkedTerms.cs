@@ -1,9 +1,9 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Remembers the terms of evicted proposers, so that a key's next proposer can skip its prepare (rule R12). A term is
-/// kept as the ballot of its last accept, which is known to be chosen. The next proposer resumes the term if this
-/// node's row of the key still has that ballot.
+/// Saves ("parks") the terms of evicted proposers, so that a key's next proposer can skip its prepare (rule R12). A
+/// term is saved as the ballot of its last accept, which is known to be chosen. The next proposer resumes the term if
+/// this node's row of the key still has that ballot.
 /// </summary>
 /// <remarks>
 /// Thread-safe. In memory only: the next process has another boot number and other terms. Bounded, evicted in two
@@ -21,10 +21,10 @@ public sealed class ParkedTerms
     private long _boot;
     private long _configuration;
 
-    /// <param name="capacity">The most terms that are kept; each takes about 30 bytes.</param>
+    /// <param name="capacity">The maximum number of terms; each takes about 30 bytes.</param>
     public ParkedTerms(int capacity = Limits.ParkedTerms) => _half = Math.Max(1, capacity / 2);
 
-    /// <summary>How many terms fit into so many bytes.</summary>
+    /// <summary>The number of terms that fit into the given memory.</summary>
     public static int Within(long bytes) => (int)Math.Min(bytes / 30, 100_000_000);
 
     /// <summary>Keeps the term of an evicted proposer, for the next proposer of its key.</summary>
@@ -50,8 +50,8 @@ public sealed class ParkedTerms
                 _older = _newer;
                 _newer = [];
             }
-            // By itself a full set doubles. The sets that it outgrows would be holes in the heap as large as itself;
-            // the end of a new one takes no memory until it is used.
+            // Grow in large steps. A full set would only double, and the arrays that it outgrows would waste as much
+            // heap as it uses. The unused end of a large array takes no physical memory.
             if (_newer.Count >= PreallocateFrom && _newer.Count == _newer.Capacity)
                 _newer.EnsureCapacity((int)Math.Min(_half, 32L * _newer.Count));
             _newer.Add(Parked.Of(term.Last));

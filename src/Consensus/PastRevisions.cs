@@ -17,7 +17,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     private const byte OtherType = 1;
     private const byte FirstUsualType = 2;
 
-    /// <summary>The most bytes that the kind, the three numbers and the two lengths of a revision take.</summary>
+    /// <summary>The maximum size of an encoded revision's kind, three numbers and two lengths.</summary>
     private const int LongestHead = 40;
 
     private static readonly string[] UsualTypes = [Value.Json, Value.PlainText, Value.Binary];
@@ -88,7 +88,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
         return Skip(ref from).Time;
     }
 
-    /// <summary>Decodes the revisions from the first that is wanted, and says which one precedes them.</summary>
+    /// <summary>Decodes the wanted revisions, and returns the stamp of the revision before them.</summary>
     /// <param name="isWanted">Once it holds for a revision, it must hold for all later ones.</param>
     public (RevisionStamp? Before, List<PastRevision> Wanted) From(Func<RevisionStamp, bool> isWanted)
     {
@@ -115,7 +115,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     public void Write(ByteWriter to) => to.Bytes(Encoded);
 
     /// <summary>Reads and validates a list of revisions, which stays encoded.</summary>
-    /// <param name="below">The revision that follows them.</param>
+    /// <param name="below">The entry's current revision, which all of them must be below.</param>
     /// <exception cref="CodecException">They are not in the format, or not in order.</exception>
     public static PastRevisions Read(ref ByteReader from, long below)
     {
@@ -190,8 +190,8 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     }
 }
 
-/// <summary>A key as one change left it.</summary>
-/// <param name="Value">Null: the key was deleted, or with an expiry it expired (rule R26).</param>
+/// <summary>The state of a key after one of its earlier changes.</summary>
+/// <param name="Value">Null if the key was deleted or, if it has an expiry time, expired (rule R26).</param>
 public readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, long ExpiresAt)
 {
     public KeyRevision ToKeyRevision() => new(

@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Whose answers decide a round: a majority of the voters, and while the voters are changed, a majority of the old and
-/// one of the new voters (rule R71). A round takes it once, so it counts in one configuration only (rule R45).
+/// The replies that decide a round: a majority of the voters or, while the voters are changed, majorities of both the
+/// old and the new voters (rule R71). A round keeps one quorum, so it never mixes configurations (rule R45).
 /// </summary>
 /// <param name="New">The new voters; equal to <paramref name="Old"/> in a stable configuration.</param>
 public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)

@@ -1,9 +1,9 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Counts the answers of one quorum read (rules R20, R21 and R123). There are two proofs. A majority with the same
-/// accepted ballot proves that entry chosen, or the key absent if none has a ballot. Or the key's grain offers an
-/// entry, and a majority has promised nothing above that entry's term.
+/// Counts the replies of one quorum read (rules R20, R21 and R123). The read succeeds in one of two ways. Either a
+/// majority reports the same accepted ballot, which proves that entry chosen (or, with no ballot, the key absent). Or
+/// the key's proposer supplies its chosen entry, and a majority has promised nothing above that entry's term.
 /// </summary>
 public sealed class ReadTally(Quorum quorum)
 {
@@ -81,8 +81,8 @@ public sealed class ReadTally(Quorum quorum)
     }
 
     /// <summary>
-    /// The entry that some answer had under this ballot. Not only the highest ballot counts: an answer that omits
-    /// its entry may arrive after a newer entry of another replica.
+    /// Finds the entry that an earlier reply carried with this ballot. Lower ballots matter too: a reply that omits its
+    /// entry may arrive after another replica's newer entry.
     /// </summary>
     private Entry? EntryOf(Ballot accepted)
     {
@@ -117,7 +117,7 @@ public enum ReadVerdict
     /// <summary>More answers may decide.</summary>
     Open,
 
-    /// <summary>A majority shows the same accepted ballot, or confirms the term of a grain.</summary>
+    /// <summary>A majority reports the same accepted ballot, or confirms the proposer's term.</summary>
     Chosen,
 
     /// <summary>No majority can agree: ask the owner of the key, or write the entry back.</summary>

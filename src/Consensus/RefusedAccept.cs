@@ -1,7 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// A lost accept that every replica has refused so far. Once all have, its changes count as never proposed (rule R16).
+/// Collects the late replies to an accept that failed. If all replicas rejected it, nothing was stored, so its changes
+/// count as never proposed (rule R16).
 /// </summary>
 internal sealed class RefusedAccept(long round, Batch batch, Tally answers)
 {

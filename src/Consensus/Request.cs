@@ -22,13 +22,13 @@ public abstract record Request(long Epoch)
         /// <summary>
         /// The accepted ballot of the entry that this accept builds on, if that is of another term (rule R67).
         /// </summary>
-        /// <remarks>Replicas then need not read the row, and the owner need not park every claim.</remarks>
+        /// <remarks>Replicas then need not read the row, and the owner need not save every claim's term.</remarks>
         public Ballot Replaces { get; init; }
 
         /// <summary>
         /// Whether the replica may delay the accept briefly to share a disk sync: no caller waits (rule R128).
         /// </summary>
-        /// <remarks>If the proposer held it back instead, it would arrive just after that commit has begun.</remarks>
+        /// <remarks>If the proposer delayed it instead, it would arrive just after that sync has begun.</remarks>
         public bool CanWait { get; init; }
 
         public bool HasHints => CanWait || !Replaces.IsNone;

@@ -8,8 +8,8 @@ namespace OrleansKv.Consensus;
 /// of an earlier head (rule R124). The bytes are in Codec/FORMAT.md.
 /// </summary>
 /// <remarks>
-/// One revision orders all notes, and a write costs only what is new. If the log were split by the hash of the key, a
-/// busy key would fill its part. Each change has its own note, because a client may retry a part of a batch.
+/// A note records one retried change. One revision orders all notes, and a write costs only what is new. If the log
+/// were sharded by key, a busy key would fill its shard. Notes are per change, as a client may retry part of a batch.
 /// </remarks>
 internal sealed class RetryLogPage
 {
@@ -18,7 +18,7 @@ internal sealed class RetryLogPage
     /// </summary>
     public const int HeadNotes = 32;
 
-    /// <summary>The most notes in one write: the appends of several nodes fit into one value.</summary>
+    /// <summary>The limit on notes per write, low enough that several nodes' appends fit into one value.</summary>
     public const int LargestAppend = 10_000;
 
     private const int NoteBytes = 20;
@@ -94,7 +94,7 @@ internal sealed class RetryLogPage
     /// segment.
     /// </summary>
     /// <param name="epoch">A clear epoch that a majority had entered before the clocks were read.</param>
-    /// <param name="latest">The time of the last clear, if the epoch is new or that time is earlier.</param>
+    /// <param name="latest">The new time of the last clear. Within the same epoch it can only lower the time.</param>
     public Value Successor(IReadOnlyList<RetryNote> notes, long epoch, long latest)
     {
         var to = Header(notes.Count, epoch, latest);

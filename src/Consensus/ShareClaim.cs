@@ -2,13 +2,13 @@ namespace OrleansKv.Consensus;
 
 /// <summary>
 /// One proposer's exclusive right to write its key under a <see cref="ShareTerm"/>, without a prepare (rules R57 and
-/// R127). The next claim builds on the row of this node's replica, so this one lasts until that row has everything that
-/// was sent under it. Not thread-safe.
+/// R127). The key's next claim will start from this node's row, so this claim lasts until that row has every accept
+/// that was sent under it. Not thread-safe.
 /// </summary>
-/// <param name="term">The term of the key; nothing was sent under it.</param>
+/// <param name="term">The term reserved for the key, not used yet.</param>
 public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
 {
-    /// <summary>The proposer's rounds of the first and the last accept; 0: none was sent.</summary>
+    /// <summary>The proposer's round numbers of the first and the last accept; 0 if none was sent.</summary>
     private (long First, long Last) _rounds;
 
     /// <summary>
@@ -24,15 +24,15 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     internal long ConfigurationEpoch => share.ConfigurationEpoch;
 
     /// <summary>Derives from this node's row alone what a prepare at a majority would have returned.</summary>
-    /// <param name="row">It must have been read after the key was claimed.</param>
-    /// <param name="state">It must have been read after the row.</param>
+    /// <param name="row">This node's row of the key, read after the key was claimed.</param>
+    /// <param name="state">The replica's state, read after the row.</param>
     /// <returns>Null if the key needs a prepare.</returns>
     public Reply.Promise? PromiseOf(Register? row, ReplicaState state)
     {
         if (row?.Entry?.Epoch > Epoch) return null;
         var reply = Acceptor.On(state, row, new Request.Prepare(key, Epoch, term)).Reply;
         if (reply is Reply.Rejected rejected && rejected.Promised != row?.Promised) share.IsDoubted = true;
-        // If floors refuse the accept that begins a key, its outcome may be unknown (rule R16).
+        // If the term is in doubt, prepare a new key: a rejected first accept may leave its outcome unknown (R16).
         return reply is Reply.Promise own && (own.Entry is not null || !share.IsDoubted)
             ? own with { Revision = Math.Max(own.Revision, share.Revision) }
             : null;
@@ -46,7 +46,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     /// <summary>
     /// Resumes the term that an earlier claim of the key saved, if the key's row still has that term's last ballot.
     /// </summary>
-    /// <returns>Whether the row is of a parked claim, whose term this one now has.</returns>
+    /// <returns>Whether this claim has taken over a saved term.</returns>
     internal bool TryResume(Reply.Promise own)
     {
         var row = new Register(own.Accepted, own.Accepted, own.Entry);
@@ -73,7 +73,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     }
 
     /// <summary>
-    /// Learns from a reply to the proposer whether the claim may end. Also called after <see cref="GiveUp"/>.
+    /// Handles a reply to the proposer, which may let the claim end. Also called after <see cref="GiveUp"/>.
     /// </summary>
     internal void Answered(NodeId from, long round, Reply reply)
     {

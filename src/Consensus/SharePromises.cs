@@ -13,7 +13,7 @@ public sealed class SharePromises : IEquatable<SharePromises>
     private readonly NodeId[] _nodes;
 
     /// <summary>Creates the promises for one division of the keys among the voters.</summary>
-    /// <param name="terms">The terms promised, one for a node at most.</param>
+    /// <param name="terms">The promised terms, at most one per node.</param>
     /// <param name="whole">See <see cref="Whole"/>.</param>
     public SharePromises(NodeSet voters, ImmutableArray<Ballot> terms, NodeSet whole)
     {
@@ -53,8 +53,8 @@ public sealed class SharePromises : IEquatable<SharePromises>
     }
 
     /// <summary>
-    /// Returns these promises with one more, which replaces the last one to that node and covers no fewer keys. The
-    /// voters are the same for all terms.
+    /// Returns these promises with a new one, which replaces that node's previous promise and covers at least the same
+    /// keys. All terms must be for the same voters.
     /// </summary>
     public SharePromises With(Request.PrepareShare next) => new(
         next.Voters, Terms.RemoveAll(old => old.Node == next.Ballot.Node).Add(next.Ballot),

@@ -5,9 +5,9 @@ namespace OrleansKv.Consensus;
 /// (rules R56 to R58). The proposer of such a key claims a part of it, and needs no prepare of its own. Thread-safe.
 /// </summary>
 /// <param name="request">
-/// The prepare, which a majority has promised, this node among it. In another clear epoch it is void.
+/// The prepare, which a majority that includes this node has promised. It is valid only in its clear epoch.
 /// </param>
-/// <param name="configuration">The configuration epoch: in another one it is void (rule R45).</param>
+/// <param name="configuration">The only configuration epoch in which the term is valid (rule R45).</param>
 /// <param name="revision">The highest revision floor of the other replicas of the majority.</param>
 public sealed class ShareTerm(Request.PrepareShare request, long configuration, long revision)
 {
@@ -18,8 +18,8 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     private const int MaxUnsettled = 100_000;
 
     /// <summary>
-    /// The most per-key terms that can be claimed from this term. More would need a higher ballot sequence number than
-    /// other nodes accept.
+    /// The maximum number of per-key terms that can be claimed from this term. More would need a higher ballot sequence
+    /// number than other nodes accept.
     /// </summary>
     private const long MaxClaims = 1L << 30;
 
@@ -35,7 +35,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
 
     /// <summary>
     /// Whether the term may have been superseded: the first accept of a claim was refused, and the replicas have not
-    /// been asked since whether they keep the term.
+    /// been asked since whether it is still promised.
     /// </summary>
     /// <remarks>A refusal may concern only one key, and a new term would cost every busy key a prepare.</remarks>
     public bool IsDoubted

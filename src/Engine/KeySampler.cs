@@ -20,7 +20,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
     private const int FewestSamples = 3;
 
     /// <summary>
-    /// The number of samples up to which the ranking is not cached, because computing it costs less than a read.
+    /// The sample count up to which the ranking is not cached, because computing it costs less than a read.
     /// </summary>
     private const int FewSamples = 64;
 
@@ -48,7 +48,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
         }
     }
 
-    /// <summary>Returns the busiest keys, with their estimated reads and writes a second.</summary>
+    /// <summary>Returns the busiest keys, with their estimated reads and writes per second.</summary>
     /// <returns>Null unless the grant is an admin's: the names of keys may be secrets.</returns>
     public IReadOnlyList<BusyKey>? Busiest(Grant grant)
     {

@@ -1,9 +1,9 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Keeps a worker that consumes one sequence, such as "q1", from getting the entries of a sequence with a longer
-/// prefix, such as "q10". The keys of the two even sort among each other. Also keeps every worker from getting the
-/// last position of a sequence (its head), without which positions would be issued again.
+/// Filters the next key that a queue worker gets. A worker on the sequence "q1" must not get entries of a sequence with
+/// a longer prefix, such as "q10", whose keys sort among its own. No worker may get a sequence's head, the key that
+/// stores its last position: if that were consumed, positions would be issued again.
 /// </summary>
 /// <param name="isSequence">
 /// Tells whether a prefix is a sequence, that is, whether a key holds its last position.
@@ -19,7 +19,7 @@ internal sealed class NestedSequences(
     private (string? Prefix, bool IsSequence) _last;
 
     /// <summary>Skips the entries of other sequences when a worker asks for its next key.</summary>
-    /// <param name="offered">What the store has chosen for <see cref="ListMode.Next"/>.</param>
+    /// <param name="offered">The store's result for <see cref="ListMode.Next"/>.</param>
     /// <returns>The offered key; if it belongs to another sequence, the first key that does not.</returns>
     public async ValueTask<ListResult> SkipAsync(ListResult offered)
     {
@@ -46,7 +46,7 @@ internal sealed class NestedSequences(
         }
     }
 
-    /// <summary>Asks for the next key on either side of the heads, in a range that includes some of them.</summary>
+    /// <summary>Finds the next key in a range that overlaps the sequence heads, by listing around them.</summary>
     private async ValueTask<ListResult> SkipHeadsAsync()
     {
         var below = query with { To = SequenceKeys.Heads };
@@ -60,7 +60,7 @@ internal sealed class NestedSequences(
         return new([], null);
     }
 
-    /// <returns>The prefix of the other sequence that has this entry; null if there is none.</returns>
+    /// <returns>The prefix of the longer sequence that this entry belongs to; null if there is none.</returns>
     private async ValueTask<string?> OtherOfAsync(ListedKey listed)
     {
         if (SequenceKeys.PrefixOfEntry(listed.Key.Text) is not { } prefix || prefix.Length <= query.Prefix.Length)

@@ -1,9 +1,9 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Keeps a listing of a sequence from skipping an entry. A listing is not a snapshot: it may look for a key just before
-/// that key is committed, and then find a later one. But when it has found an entry, all lower ones are committed. So
-/// where positions are missing, the range up to the last entry is listed once more.
+/// Keeps a listing of a sequence from skipping an entry. A listing is not a snapshot: it may miss a key that is just
+/// being committed, and then find a later one. But once an entry is visible, all lower ones are committed. So if
+/// positions are missing, the range up to the last entry is listed again.
 /// </summary>
 internal static class SequencePages
 {

@@ -3,13 +3,13 @@ namespace OrleansKv.Grains;
 /// <summary>An answer whose values count toward its node's memory budget until Orleans has serialized it.</summary>
 internal interface IBudgetedAnswer
 {
-    /// <summary>The size of the values.</summary>
+    /// <summary>The total size of the values, in bytes.</summary>
     long ValueBytes { get; }
 
     void Attach(AnswerEnd end);
 }
 
-/// <summary>The last field of a large answer. It is empty on the wire, and frees memory once it is written.</summary>
+/// <summary>The last field of a large response. Empty on the wire; serializing it releases the memory.</summary>
 [Immutable]
 internal sealed class AnswerEnd
 {

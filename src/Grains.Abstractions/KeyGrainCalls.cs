@@ -15,7 +15,7 @@ public static class KeyGrainCalls
     /// Stores the text, replacing any existing value. Unlike the client's SetAsync, it does not store JSON: a client
     /// reads it with GetStringAsync.
     /// </summary>
-    /// <returns>The revision.</returns>
+    /// <returns>The key's new revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     public static async Task<long> SetAsync(
@@ -23,7 +23,7 @@ public static class KeyGrainCalls
         (await key.TrySetAsync(value, cancellationToken)).EnsureCommitted(key.GetPrimaryKeyString());
 
     /// <summary>Stores the text if the key exists.</summary>
-    /// <returns>The revision.</returns>
+    /// <returns>The key's new revision.</returns>
     /// <exception cref="ConditionFailedException">There is no such key.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     public static async Task<long> UpdateAsync(
@@ -37,7 +37,7 @@ public static class KeyGrainCalls
         this IKeyGrain key, CancellationToken cancellationToken = default) =>
         (await key.TryDeleteAsync(cancellationToken)).EnsureFound(key.GetPrimaryKeyString());
 
-    /// <summary>Adds to the integer of the key, atomically; an absent key counts from 0.</summary>
+    /// <summary>Atomically adds to the key's integer value. An absent key counts as 0.</summary>
     /// <returns>The sum.</returns>
     /// <exception cref="IncrementRefusedException">Not an integer, or the sum is too large.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -72,7 +72,7 @@ public static class KeyGrainCalls
         this IKeyGrain key, CancellationToken cancellationToken = default) =>
         Checked(key).ChangeAsync(TextChanges.Delete(), cancellationToken).OrUnknown();
 
-    /// <summary>Adds to the integer of the key; the result's number is the sum.</summary>
+    /// <summary>Adds to the key's integer value. The result's number is the sum.</summary>
     public static Task<KeyWrite> TryIncrementAsync(
         this IKeyGrain key, long by = 1, CancellationToken cancellationToken = default) =>
         Checked(key).ChangeAsync(TextChanges.Increment(by), cancellationToken).OrUnknown();

@@ -29,7 +29,7 @@ public sealed class KeyRead : IBudgetedAnswer
     /// <summary>The revision of the key, if found; needed for a compare and set.</summary>
     [Id(3)] public long Revision { get; init; }
 
-    /// <summary>Time of expiry, on the clock of the nodes; null: never.</summary>
+    /// <summary>When the key expires, by the nodes' clocks; null if it never does.</summary>
     [Id(4)] public DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>Why the key could not be read, if the store was unavailable.</summary>

@@ -23,7 +23,7 @@ public sealed class KeyWatch
     [Id(4)] public bool History { get; init; }
 
     /// <summary>
-    /// Whether to leave out a put of the value that was delivered last for its key. Needs <see cref="Session"/>.
+    /// Whether to skip a put that repeats the value last delivered for its key. Needs <see cref="Session"/>.
     /// </summary>
     [Id(5)] public bool SkipRenewals { get; init; }
 
@@ -45,7 +45,7 @@ public sealed class KeyWatch
     internal TimeSpan Timeout => Hold + (2 * ShortestWait);
 
     /// <summary>Converts this request to the query that the node's store takes.</summary>
-    /// <param name="heartbeat">Milliseconds of silence after which a new token is sent.</param>
+    /// <param name="heartbeat">The idle time in milliseconds after which a new resume token is sent.</param>
     public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat)
     {
         History = History,
@@ -107,16 +107,16 @@ public sealed class KeyEvent
     /// <summary>The media type of the value.</summary>
     [Id(5)] public string? ContentType { get; init; }
 
-    /// <summary>Time of expiry, on the clock of the nodes; null: never.</summary>
+    /// <summary>When the key expires, by the nodes' clocks; null if it never does.</summary>
     [Id(6)] public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <summary>The reason of a resync or a gap.</summary>
+    /// <summary>The reason for a resync or gap event.</summary>
     [Id(7)] public string? Reason { get; init; }
 
-    /// <summary>In a watch of histories: the revision of the key before this one; 0: none is known.</summary>
+    /// <summary>In a history watch, the key's previous revision; 0 if none is known.</summary>
     [Id(8)] public long Previous { get; init; }
 
-    /// <summary>In a watch of histories: when the change was made; null: not recorded.</summary>
+    /// <summary>In a history watch, when the change was made; null if that was not recorded.</summary>
     [Id(9)] public DateTimeOffset? Time { get; init; }
 
     /// <summary>Converts an event into the form that is sent.</summary>

@@ -15,7 +15,7 @@ public enum WriteKind
     /// <summary>Definitely not applied, and will not be applied later: safe to retry.</summary>
     NotApplied = 3,
 
-    /// <summary>May have taken effect, or may still.</summary>
+    /// <summary>The change may have taken effect, or may still take effect later.</summary>
     Unknown = 4,
 
     /// <summary>An increment of a value that is not an integer; nothing was changed.</summary>
@@ -50,7 +50,7 @@ public sealed class KeyWrite
     /// <summary>Why the change was not applied, or why its outcome is unknown.</summary>
     [Id(3)] public string? Reason { get; init; }
 
-    /// <summary><see cref="WriteResult.Committed.Number"/>, such as the sum of an increment.</summary>
+    /// <summary>The value of <see cref="WriteResult.Committed.Number"/>, such as an increment's sum.</summary>
     [Id(4)] public long? Number { get; init; }
 
     /// <summary>
@@ -95,7 +95,7 @@ public sealed class KeyWrite
         : OutcomeTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
 
     /// <summary>Throws unless the change was committed.</summary>
-    /// <param name="key">For the message of an exception.</param>
+    /// <param name="key">The key to name in the exception's message.</param>
     /// <returns>The revision.</returns>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     public long EnsureCommitted(string key) => ToResult().OrThrow(key).Revision;

@@ -22,7 +22,7 @@ public static class StoreGrainCalls
     /// Stores the text, replacing any existing value. Unlike the client's SetAsync, it does not store JSON: a client
     /// reads it with GetStringAsync.
     /// </summary>
-    /// <returns>The revision.</returns>
+    /// <returns>The key's new revision.</returns>
     /// <exception cref="ArgumentException">The text is too long, or has an unpaired surrogate.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     public static async Task<long> SetAsync(
@@ -30,7 +30,7 @@ public static class StoreGrainCalls
         (await store.TrySetAsync(key, value, cancellationToken)).EnsureCommitted(key);
 
     /// <summary>Stores the text if the key exists.</summary>
-    /// <returns>The revision.</returns>
+    /// <returns>The key's new revision.</returns>
     /// <exception cref="ConditionFailedException">There is no such key.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
     public static async Task<long> UpdateAsync(
@@ -44,7 +44,7 @@ public static class StoreGrainCalls
         this IStoreGrain store, string key, CancellationToken cancellationToken = default) =>
         (await store.TryDeleteAsync(key, cancellationToken)).EnsureFound(key);
 
-    /// <summary>Adds to the integer of the key, atomically; an absent key counts from 0.</summary>
+    /// <summary>Atomically adds to the key's integer value. An absent key counts as 0.</summary>
     /// <returns>The sum.</returns>
     /// <exception cref="IncrementRefusedException">Not an integer, or the sum is too large.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -81,7 +81,7 @@ public static class StoreGrainCalls
         this IStoreGrain store, string key, CancellationToken cancellationToken = default) =>
         Checked(store, key).ChangeAsync(key, TextChanges.Delete(), cancellationToken).OrUnknown();
 
-    /// <summary>Adds to the integer of the key; the result's number is the sum.</summary>
+    /// <summary>Adds to the key's integer value. The result's number is the sum.</summary>
     public static Task<KeyWrite> TryIncrementAsync(
         this IStoreGrain store, string key, long by = 1, CancellationToken cancellationToken = default) =>
         Checked(store, key).ChangeAsync(key, TextChanges.Increment(by), cancellationToken).OrUnknown();

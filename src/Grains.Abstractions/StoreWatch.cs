@@ -12,12 +12,12 @@ public static class StoreWatch
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Streams the changes of the keys with a prefix: the revisions of a key in order, every event at least once;
-    /// intermediate revisions may be skipped, the last one never. Resumes after lost nodes and restarts until it is
-    /// canceled.
+    /// Streams the changes of the keys with a prefix. Each key's revisions arrive in order and at least once.
+    /// Intermediate revisions may be skipped, but never the latest. The watch resumes after node failures and restarts
+    /// until it is canceled.
     /// </summary>
-    /// <param name="token">The token of an event of an earlier watch, to resume after it; null: from now on.</param>
-    /// <param name="snapshot">Without a token: whether to begin with everything that exists, then Synced.</param>
+    /// <param name="token">An earlier event's token, to resume after that event; null to start from now.</param>
+    /// <param name="snapshot">Whether a new watch first delivers all existing keys, then a Synced event.</param>
     /// <param name="withValues">Whether puts include their values.</param>
     /// <exception cref="ArgumentException">No key can begin with the prefix; thrown by the call itself.</exception>
     /// <exception cref="InvalidOperationException">The token is not from this cluster.</exception>
@@ -75,7 +75,7 @@ public static class StoreWatch
             if (page?.Gone is { } gone) throw new InvalidOperationException(gone);
             if (query.History && page is { Events: [_, ..], History: false })
                 throw new NotSupportedException(HistoryJson.Unsupported);
-            // A node that has a majority sends at least a new token.
+            // A node that reaches a majority always sends an event, if only with a new token, so none means failure.
             yield return (null, page is { Events: [_, ..] } ? null : page?.Unavailable ?? "no silo could serve it");
             if (page is null or { Unavailable: not null })
             {

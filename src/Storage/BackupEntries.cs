@@ -4,9 +4,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>
-/// Converts between the entries of a replica and those of a backup, with their histories (rule R138).
-/// </summary>
+/// <summary>Converts between replica entries and backup entries, including histories (rule R138).</summary>
 public static class BackupEntries
 {
     /// <summary>Converts a replica's entry to the form that a backup stores.</summary>

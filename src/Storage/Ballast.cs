@@ -4,9 +4,7 @@ namespace OrleansKv.Storage;
 /// A file that occupies part of the store's reserve of disk space, so that other programs cannot use it. The file is
 /// deleted when the disk is full, so that the store can still be opened and write deletes.
 /// </summary>
-/// <remarks>
-/// A file system that cannot allocate space in advance has an empty file, which is of no use and does no harm.
-/// </remarks>
+/// <remarks>On a file system that cannot preallocate space, the file stays empty and has no effect.</remarks>
 internal sealed class Ballast(string folder, long bytes)
 {
     public const string FileName = "store.ballast";

@@ -25,8 +25,8 @@ public interface IAcceptorStore : IRows, IDisposable
     int Level { get; }
 
     /// <summary>
-    /// The change number assigned last; 0 when nothing was ever stored. Never ahead of what is on disk: peers remember
-    /// it, and a disk that later has less has lost its vote (rule R39).
+    /// The latest change number: a local counter that grows with every stored row; 0 at first. It is never ahead of the
+    /// disk, because peers remember it, and a disk that later reports a lower one loses its vote (rule R39).
     /// </summary>
     long LastChange { get; }
 
@@ -142,8 +142,8 @@ public interface IAcceptorStore : IRows, IDisposable
     /// The rows stored after a change number, oldest first; a key appears once, with its newest change.
     /// </summary>
     /// <remarks>
-    /// The page shows one moment, not before the call. It covers everything up to its last change; one with fewer rows
-    /// than the limit covers all there was. A key that changes meanwhile may appear again in a later page.
+    /// The page is a consistent view, taken during the call. It has every change up to its last one, and all changes if
+    /// it is shorter than the limit. A key that changes meanwhile may appear again in a later page.
     /// </remarks>
     IReadOnlyList<ChangedKey> Changes(long since, int limit);
 
@@ -198,7 +198,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     bool IsMostlySorted => true;
 
-    /// <summary>True only if the key has no row, or an unlocked value of its clear epoch. It reads no disk.</summary>
+    /// <summary>True only if the key has no row, or a current, unlocked value. Does not read the disk.</summary>
     bool IsKnownToHaveValue(Key key) => false;
 
     /// <summary>
@@ -211,7 +211,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// Hashes the values of the current clear epoch in a range of keys, for a few hundred keys at most. They are read
     /// from the disk, so that no cache can hide damage. Thread-safe; blocks while the disk is read.
     /// </summary>
-    /// <param name="upTo">Null: to the last key.</param>
+    /// <param name="upTo">The last key of the range; null for no upper bound.</param>
     RangeDigest Digest(string? after, string? upTo);
 
     /// <summary>

@@ -37,9 +37,7 @@ public interface IStoreSnapshot : IRows, IDisposable
     bool IsOpen { get; }
 
     /// <summary>Returns the counts and hash sums over all rows of the snapshot.</summary>
-    /// <returns>
-    /// Null if it is not known without reading all rows. The store then finds it out for later calls.
-    /// </returns>
+    /// <returns>Null if that would require reading all rows. The store then computes them for later calls.</returns>
     KeyCensus? TryGetCensus() => KeyCensus.Of(this);
 
     /// <summary>

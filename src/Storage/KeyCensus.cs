@@ -15,7 +15,7 @@ namespace OrleansKv.Storage;
 /// <param name="Locks">
 /// The number of locked keys, which must be read to tell whether they have a value (rule R98).
 /// </param>
-/// <param name="Keys">The sum of the hashes of the keys; that of a tombstone includes its ballot.</param>
+/// <param name="Keys">The sum of the keys' hashes. A tombstone's hash includes its ballot.</param>
 /// <param name="Heads">The sum of the hashes of the key, ballot and clear epoch of every entry.</param>
 public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)
 {
@@ -38,7 +38,7 @@ public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, U
         accepted.IsNone ? UInt128.Zero : HashOf(key, accepted, epoch);
 
     /// <summary>Computes the counts and hash sums by reading all rows, a page at a time.</summary>
-    /// <returns>Null if it had to stop.</returns>
+    /// <returns>Null if <paramref name="mustStop"/> ended the scan.</returns>
     public static KeyCensus? Of(IRows rows, Func<bool>? mustStop = null)
     {
         var sums = default(KeyCensus);

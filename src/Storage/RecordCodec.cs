@@ -7,9 +7,9 @@ namespace OrleansKv.Storage;
 
 /// <summary>Encodes and decodes the stored record of a key, as FORMAT.md describes it.</summary>
 /// <remarks>
-/// A record contains its key and change number, so a damaged row of `changes` cannot pass it off as another record.
-/// Decoding and re-encoding an accepted entry checks it, for about 3% of a put; keeping the received bytes would put
-/// two forms of each entry in the cache.
+/// A record contains its key and change number, so a damaged row of the change index cannot point to the wrong record
+/// unnoticed. Decoding and re-encoding an accepted entry validates it, for about 3% of a put's cost; keeping the
+/// received bytes would put two forms of each entry in the cache.
 /// </remarks>
 internal static class RecordCodec
 {

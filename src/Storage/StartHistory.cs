@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// <summary>
 /// A record of one opening of a replica's store: a random id, and the change number that the store had then.
 /// </summary>
-/// <param name="Id">Random, drawn whenever the store is opened: two copies of a folder have different starts.</param>
+/// <param name="Id">Random, and new at each opening, so that two copies of a folder can be told apart.</param>
 /// <param name="Recovered">The change number that the store held when it was opened.</param>
 public readonly record struct StoreStart(Guid Id, long Recovered);
 
@@ -41,7 +41,7 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
     /// Checks this history against what a peer saw of the disk earlier, and describes any conflict: the disk was
     /// restored from an older copy, has lost its newest changes, or was copied and a node was started on the copy.
     /// </summary>
-    /// <returns>Null if what was seen is a part of this history.</returns>
+    /// <returns>Null if there is no conflict.</returns>
     public string? Contradicts(PeerStart seen)
     {
         // Boot numbers only grow, so this is an older copy of the folder, which lacks later promises (R37).
@@ -69,8 +69,8 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 /// The newest boot and the highest change number that a replica has seen of a peer's disk. They reveal if that disk is
 /// later rolled back.
 /// </summary>
-/// <param name="Boot">The newest start that it has seen of this disk.</param>
-/// <param name="Start">The id of that start.</param>
+/// <param name="Boot">The highest boot number seen for this disk.</param>
+/// <param name="Start">The random id of that boot.</param>
 /// <param name="Seen">
 /// The highest change number that the disk was known to have on stable storage, in this start or an earlier one.
 /// </param>

@@ -32,7 +32,7 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>The size of the database's tables and blob files, including unfinished and obsolete ones.</summary>
     public long DataBytes => SizeOf(file => file.Extension is ".sst" or ".blob");
 
-    /// <summary>The free space and the size of the disk. The size of the store is left 0.</summary>
+    /// <summary>Measures the disk's free space and size. The store's size is returned as 0.</summary>
     /// <exception cref="StoreException">The folder was moved away.</exception>
     public DiskUse MeasureUse()
     {

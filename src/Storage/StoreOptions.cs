@@ -35,8 +35,8 @@ public sealed record StoreOptions
     public long CacheBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The most rows whose ballots are kept in memory as fingerprints, in 16 bytes each. The table grows up to this
-    /// size with the store. Default 1,572,864, which is enough for 19 in 20 of a million keys.
+    /// The maximum number of rows whose ballots are kept in memory as 16-byte fingerprints. The table grows with the
+    /// store up to this size. Default 1,572,864, which covers 95% of a million keys.
     /// </summary>
     public int BallotFingerprints { get; init; } = 3 << 19;
 

@@ -24,8 +24,8 @@ public readonly record struct StoredCopy(
 
 /// <summary>One hash of all values in a range of keys.</summary>
 /// <param name="End">The last key that it covers; null: everything up to the end of the range.</param>
-/// <param name="Keys">The keys with a value.</param>
-/// <param name="Bytes">How much was read, roughly.</param>
+/// <param name="Keys">The number of keys with a value.</param>
+/// <param name="Bytes">The approximate number of bytes read.</param>
 public readonly record struct RangeDigest(string? End, int Keys, ulong Hash, long Bytes);
 
 /// <summary>
@@ -37,7 +37,7 @@ internal sealed class RangeHasher(long epoch, bool hasEnd)
     internal const int MaxKeys = 500;
 
     /// <summary>
-    /// The most rows in one digest, including tombstones. Generous, because replicas erase them at different times.
+    /// The row limit of one digest, including tombstones. It is generous, as replicas erase those at different times.
     /// </summary>
     private const int MaxRows = 8 * MaxKeys;
     private const int MaxBytes = 512 * 1024;

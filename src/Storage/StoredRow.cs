@@ -27,7 +27,7 @@ internal sealed record StoredRow(Key Key, Register? Register, long Change)
 }
 
 /// <summary>
-/// Estimates the size of a register in memory, in bytes. The bounds of the store need an estimate that is never far
+/// Estimates the size of a register in memory, in bytes. The store's memory limits rely on it, so it must never be far
 /// too low.
 /// </summary>
 internal static class RowSize

@@ -9,18 +9,16 @@ namespace OrleansKv.Storage;
 public static class Sweep
 {
     /// <summary>
-    /// The fewest rows for a bulk erase. Fewer are erased one by one in under a second, which needs no compaction.
+    /// The minimum row count for a bulk erase. Fewer are erased one by one in under a second, without a compaction.
     /// </summary>
     internal const long MinRows = 2000;
 
-    /// <summary>
-    /// The most surviving rows. They must be read and rewritten, and all other changes wait meanwhile.
-    /// </summary>
+    /// <summary>The limit on surviving rows, because all other changes wait while they are rewritten.</summary>
     private const int MaxKeptRows = 10_000;
     private const long MaxKeptBytes = 16 << 20;
 
     /// <summary>
-    /// The most surviving bytes on a nearly full disk, where a write that does not fit would stop the node.
+    /// The limit on surviving bytes on a nearly full disk, where a write that does not fit would stop the node.
     /// </summary>
     private const long MaxKeptOnFullDisk = 128 << 10;
 

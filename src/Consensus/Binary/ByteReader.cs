@@ -26,9 +26,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public ulong UInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8));
 
-    /// <summary>
-    /// A flag: 0 or 1. Any other byte is refused, so that its meaning stays free for a later version.
-    /// </summary>
+    /// <summary>Reads a flag: 0 or 1. Other bytes are rejected, so that later versions can use them.</summary>
     public bool Flag()
     {
         var value = Byte();
@@ -82,9 +80,9 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return Take((int)length);
     }
 
-    /// <summary>Reads a value with its media type. The two most common types need no new string.</summary>
+    /// <summary>Reads a value and its media type. The two most common types do not allocate a string.</summary>
     /// <param name="limit">
-    /// The most bytes of a binary value. Only the commit record of a transaction may exceed the default.
+    /// The size limit of a binary value. Only the commit record of a transaction may exceed the default.
     /// </param>
     public Value Value(int limit = Limits.ValueBytes)
     {
@@ -97,7 +95,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return content.Length > Limits.ValueBytes ? OrleansKv.Value.OfRecord(content) : new(content, type);
     }
 
-    /// <summary>Checks a value without copying its bytes.</summary>
+    /// <summary>Validates and skips a value without copying its bytes.</summary>
     public void SkipValue()
     {
         Text(Limits.ContentTypeBytes);

@@ -11,7 +11,7 @@ public sealed class ByteWriter(int capacity = 256)
 {
     public const int GuidBytes = 16;
 
-    /// <summary>The most characters of an error message that <see cref="Reason"/> writes.</summary>
+    /// <summary>The length in characters to which <see cref="Reason"/> truncates an error message.</summary>
     internal const int ReasonChars = 256;
 
     private byte[] _bytes = new byte[capacity];

@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus.Codec;
 public static class ConfigurationCodec
 {
     /// <summary>
-    /// A flag in the voter count: each voter has the epoch in which it joined, and a change of voters may follow.
+    /// A flag in the voter count: each voter is followed by its joining epoch, and the list by a <c>Following</c> tag.
     /// </summary>
     private const byte WithReplacements = 0x80;
 

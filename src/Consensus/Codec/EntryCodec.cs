@@ -80,7 +80,7 @@ public static class EntryCodec
         entry.History?.Write(to);
     }
 
-    /// <summary>Reads an entry as far as its value, without copying anything.</summary>
+    /// <summary>Decodes an entry up to and including its value, without copying anything.</summary>
     /// <returns>False if it has a lock or a history.</returns>
     public static bool TryReadPlain(ReadOnlySpan<byte> encoded, out PlainEntry entry)
     {
@@ -123,7 +123,7 @@ public static class EntryCodec
     }
 }
 
-/// <summary>The parts of an encoded entry that a backup has.</summary>
+/// <summary>The parts of an encoded entry that a backup stores.</summary>
 public readonly ref struct PlainEntry
 {
     public long Revision { get; init; }

@@ -80,7 +80,7 @@ public static class ReplyCodec
     }
 
     /// <summary>
-    /// Reads a promise. A promise of a ballot without its entry is refused: it would be taken for an absent key.
+    /// Reads a promise. Rejects an accepted ballot without its entry, which would be mistaken for an absent key.
     /// </summary>
     private static Reply.Promise ReadPromise(ref ByteReader from)
     {

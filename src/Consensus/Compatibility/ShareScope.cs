@@ -1,8 +1,8 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// Which of a node's keys a <see cref="ShareTerm"/> covers. This program prepares only <see cref="AllKeys"/>. A node of
-/// 0.6 asks for the others while its disk is below feature level 5, and older disks hold such promises.
+/// Which of a node's keys a <see cref="ShareTerm"/> covers. This release prepares only <see cref="AllKeys"/>. Release
+/// 0.6 requests the other scopes below feature level 5, and older disks still hold such promises.
 /// </summary>
 public enum ShareScope
 {

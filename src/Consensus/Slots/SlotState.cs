@@ -8,7 +8,7 @@ namespace OrleansKv.Consensus.Slots;
 /// <remarks>
 /// Even a large record takes one slot. Otherwise every reader, backup and recovery would have to join its parts.
 /// </remarks>
-/// <param name="Record">The writes of the execution at the revision before; empty if it has committed none.</param>
+/// <param name="Record">The writes that the execution at the previous revision committed; empty if none.</param>
 public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
 {
     /// <summary>The value of a commit-record key that holds no commit record.</summary>

@@ -11,7 +11,7 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
 {
     public const string Category = "OrleansKv.Audit";
 
-    /// <summary>The most runs that are remembered, since any writer can start one. Others log every request.</summary>
+    /// <summary>The limit on tracked request series, which any writer can start. Others are logged in full.</summary>
     private const int MaxRuns = 1024;
 
     private static readonly TimeSpan RunPause = TimeSpan.FromMinutes(1);
@@ -23,10 +23,10 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     private readonly Dictionary<(string Holder, string? Application, string Action), long> _runs = [];
 
     /// <summary>Logs the request, unless it is logged already or will be refused for lack of the role.</summary>
-    /// <param name="write">Writes the line, given the holder of the grant.</param>
+    /// <param name="write">Writes the log line, given the caller's name.</param>
     /// <param name="run">
-    /// The name of the action, if it sends thousands of such requests. Only one a minute is then logged for each
-    /// holder, application and action.
+    /// The action's name, if it is a series of many requests. Only one request per minute is then logged for each
+    /// caller, application and action.
     /// </param>
     /// <returns>The caller, marked if the request is logged. Use it for the rest of this request only.</returns>
     public Caller Record(Caller caller, Action<ILogger, string> write, string? run = null)

@@ -3,7 +3,7 @@ using System.Net;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The context of an engine call: the client's permissions, the rules of the interface it uses, its application, and
+/// The context of an engine call: the client's permissions, the rules of the front end it uses, its application, and
 /// its deadline.
 /// </summary>
 public sealed record Caller(Grant Grant, DoorRules Rules)
@@ -26,7 +26,7 @@ public sealed record Caller(Grant Grant, DoorRules Rules)
     public ClientId Client => new(Address, Grant.Holder, Instance);
 
     /// <summary>
-    /// The resources reserved for the request; null unless its interface has admitted the request as a whole.
+    /// The resources reserved for the request; null unless its front end has admitted the request as a whole.
     /// </summary>
     public Reservation? Reservation { get; init; }
 

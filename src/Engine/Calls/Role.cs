@@ -17,7 +17,7 @@ public enum Role
     [JsonStringEnumMemberName("write")]
     Write,
 
-    /// <summary>Everything else: clears, restores, tokens, disks.</summary>
+    /// <summary>Everything else, such as clears, restores, and managing tokens and disks.</summary>
     [JsonStringEnumMemberName("admin")]
     Admin,
 }

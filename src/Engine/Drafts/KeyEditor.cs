@@ -11,8 +11,8 @@ namespace OrleansKv.Engine;
 public sealed class KeyEditor(StoreEngine engine)
 {
     /// <summary>
-    /// The maximum number of concurrent transactions on a key that keeps a history: enough for the group that is
-    /// committing and for the next.
+    /// The maximum number of concurrent transactions on a key that keeps a history: enough to fill the group commit in
+    /// progress and the next one.
     /// </summary>
     private const int SideBySide = 2 * Limits.BatchChanges;
 

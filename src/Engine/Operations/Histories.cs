@@ -8,7 +8,7 @@ public static class Histories
     internal static readonly Refusal NoAnswer =
         new Refusal.Unavailable("No majority of the replicas answered in time.");
 
-    /// <summary>Keys that one step of a purge looks at: few enough to end before a client gives up.</summary>
+    /// <summary>The keys examined per purge step: few enough to finish before a client times out.</summary>
     private const int PurgePage = 256;
 
     /// <summary>How many keys are purged concurrently. Each may take 1 MiB of memory.</summary>
@@ -20,7 +20,7 @@ public static class Histories
     public static bool MayKeepHistory(this StoreEngine engine, Caller caller, Key key) =>
         engine.Store.Histories?.MayCover(StoreEngine.Stored(caller, key)) is true;
 
-    /// <summary>The kept revisions of a key, read linearizably. A key without a policy has its current one.</summary>
+    /// <summary>Reads a key's retained revisions linearizably; without a policy, only the current one.</summary>
     public static async ValueTask<Result<KeyHistory>> GetHistoryAsync(
         this StoreEngine engine, Caller caller, Key key, CancellationToken cancellation)
     {
@@ -30,7 +30,7 @@ public static class Histories
         return await store.ReadAsync(StoreEngine.Stored(caller, key), cancellation) is { } history ? history : NoAnswer;
     }
 
-    /// <summary>One page of the keys that have a value or a history. It ends early when it is large.</summary>
+    /// <summary>Lists one page of the keys that have a value or a history. A large page ends early.</summary>
     /// <param name="query">The range to list. It must be ascending, and in the default mode.</param>
     public static async ValueTask<Result<HistoryPage>> ListHistoriesAsync(
         this StoreEngine engine, Caller caller, ListQuery query, CancellationToken cancellation)

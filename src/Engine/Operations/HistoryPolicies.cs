@@ -2,8 +2,8 @@ namespace OrleansKv.Engine;
 
 /// <summary>Lists, sets and ends the policies that say which keys keep a history.</summary>
 /// <remarks>
-/// A change of the policies takes about a second, and up to six while a node does not answer. It is harmless to retry.
-/// One that keeps more than before first reads the keys concerned (rule R145).
+/// A policy change takes about 1 s, or up to 6 s while a node does not respond, and is safe to retry. A change that
+/// retains more history first trims the affected keys, so that hidden revisions do not reappear (rule R145).
 /// </remarks>
 public static class HistoryPolicies
 {

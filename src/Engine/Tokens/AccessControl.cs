@@ -20,7 +20,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
 
     internal AuditLog Audit => audit;
 
-    /// <summary>Tells whether a node's certificate still grants access. That of a removed node does not.</summary>
+    /// <summary>Tells whether a node's certificate still grants access: false once the node is removed.</summary>
     public Func<NodeId, bool> TrustsNode { get; set; } = _ => true;
 
     /// <summary>Returns the permissions of a client that presents no token.</summary>
@@ -89,7 +89,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         audit.Record(caller, action);
         for (var attempt = 1; ; attempt++)
         {
-            // An absent node may have stored a token that a plain read would not show, or the reverse (rule R167).
+            // Settle first: an unreachable node may hold an undecided change that a plain read would miss (R167).
             var read = await ReadAsync(caller, settles: true, cancellation);
             if (read.Refusal is { } noTable) return noTable;
             var changed = change(read.Value.Table);

@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// </summary>
 public static class FirstToken
 {
-    /// <summary>The token's name, the same that 'kv token bootstrap' uses.</summary>
+    /// <summary>The token's name, which 'kv token bootstrap' also uses.</summary>
     public const string Name = "admin";
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);

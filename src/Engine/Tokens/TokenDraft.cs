@@ -38,7 +38,7 @@ public sealed record TokenDraft(
     /// </summary>
     internal AccessToken ToToken(DateTimeOffset now)
     {
-        // A trailing '*' is resolved here and never when a token is checked, so no stored token gains a right.
+        // Resolve a trailing '*' only here, never during a check, so that existing tokens do not gain permissions.
         string[] prefixes = [.. (Prefixes ?? []).Select(PrefixPattern.ToPrefix)];
         if (prefixes.Contains("")) prefixes = [];
         if (Application is { } name)

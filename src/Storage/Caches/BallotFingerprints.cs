@@ -14,8 +14,8 @@ namespace OrleansKv.Storage;
 /// <remarks>
 /// A fingerprint is a hash of key, ballot and epoch under a secret of this process. A lookup gives a wrong answer with
 /// a probability of 2^-63, even for keys chosen by an attacker; an undetected checksum error is far more likely. The
-/// table is 8-way set-associative, and a full bucket replaces its slots in turn. One thread at a time may use it, but
-/// any thread may call <see cref="Contains"/>.
+/// table is 8-way set-associative, and a full bucket evicts round-robin. One thread at a time may use it, but any
+/// thread may call <see cref="Contains"/>.
 /// </remarks>
 /// <param name="slots">The number of rows; rounded up to whole buckets.</param>
 internal sealed class BallotFingerprints(int slots)
@@ -26,7 +26,7 @@ internal sealed class BallotFingerprints(int slots)
     private const int BallotBytes = (4 * sizeof(long)) + 1; // counter, node, boot, seq, epoch
 
     /// <summary>
-    /// The bits available for a change number: enough for a million changes a second for eight years.
+    /// The bits available for a change number: enough for a million changes per second for eight years.
     /// </summary>
     private const int ChangeBits = 48;
 

@@ -16,8 +16,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     public const string FileName = "store.keys";
 
     /// <summary>
-    /// The fewest rows for which the summary file is saved at shutdown. Fewer rows are counted within a second at
-    /// startup.
+    /// The minimum row count for saving the file at shutdown. Fewer rows can be recounted within a second at startup.
     /// </summary>
     internal const int MinRows = 10_000;
 
@@ -30,7 +29,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     private const int LargestShare = 8;
 
     /// <summary>
-    /// The most bytes that are read at startup to update a stale summary file. Beyond that, rows are counted in the
+    /// The limit on bytes read at startup to update a stale summary file. Beyond that, rows are counted in the
     /// background.
     /// </summary>
     private const long MaxUnsaved = 8 * Interval;
@@ -46,7 +45,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     /// </summary>
     public void Committed(PreparedCommit commit, long bytes, LiveKeys keys)
     {
-        // Erased rows count too, or a crash would leave them in the filter for good.
+        // Count erased rows too, or a crash would leave them in the Bloom filter permanently.
         _unsaved += commit.Survivors is null ? Math.Max(bytes, commit.After.Count * SmallestRow) : MaxUnsaved;
         if (_unsaved < Math.Max(Interval, LargestShare * _fileBytes) || !_saving.IsCompleted) return;
         if (commit.State.Totals is null || Encode(commit.State, keys) is not { } file) return;
@@ -73,7 +72,7 @@ internal sealed class KeySummary(string folder, Guid disk)
 
     /// <summary>Loads the file at startup, and updates it with the rows that were stored after it was saved.</summary>
     /// <param name="started">The store's state, including the commit that recorded this start.</param>
-    /// <returns>What is known of the rows; possibly that all of them have to be counted.</returns>
+    /// <returns>The statistics, which are incomplete if all rows have to be counted again.</returns>
     public LiveKeys Load(RocksDatabase database, CommittedState started)
     {
         var (commits, change, keys) = Read(started) ?? (-1, 0, new(isComplete: true));

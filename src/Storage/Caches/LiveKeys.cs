@@ -15,8 +15,8 @@ internal sealed class LiveKeys(bool isComplete)
     private const int Page = 500;
 
     /// <summary>
-    /// The most stale rows, which no longer exist, that are tolerated in the filter of valueless keys. This many cost
-    /// 3% of the keys a needless read.
+    /// The number of erased rows that may remain in the Bloom filter before it is rebuilt. This many cause a needless
+    /// read for 3% of the keys.
     /// </summary>
     internal const int MaxStale = 1 << 17;
 

@@ -5,10 +5,10 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// A cache of rows of the database, including absent ones, with the policy 2Q (T. Johnson and D. Shasha, 1994). A row
-/// that is read for the first time enters a small direct-mapped probation area, and its key a ghost list. A row that
-/// is read again while its key is there enters the main area, which is bounded in bytes and evicted by the clock
-/// algorithm. For most rows the ballot remains known after eviction, as a fingerprint.
+/// A cache of rows of the database, including absent ones, with the policy 2Q (T. Johnson and D. Shasha, 1994). On its
+/// first read, a row enters a small direct-mapped probation area, and its key is added to a ghost list. If it is read
+/// again while on that list, it enters the main area, which is bounded in bytes and evicted by the clock algorithm. For
+/// most rows the ballot remains known after eviction, as a fingerprint.
 /// </summary>
 /// <remarks>
 /// Because of the probation area, a row that is read once becomes garbage while it is young. In a plain cache with
@@ -27,8 +27,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
     private const int ProbationRowBytes = 2048;
 
     /// <summary>
-    /// The most rows in the probation area. Kept small because each garbage collection copies them while the node
-    /// pauses.
+    /// The row limit of the probation area. It is small, because each garbage collection pauses to copy these rows.
     /// </summary>
     private const int MaxProbation = 1024;
     private const int SmallRow = 512;
@@ -64,7 +63,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
 
     /// <summary>
     /// Enlarges the table of ballots if the store has outgrown it. The new table starts empty, and takes memory only as
-    /// it fills. The lock keeps this apart from the beginning and the end of a commit.
+    /// it fills. The lock keeps this from overlapping the beginning or the end of a commit.
     /// </summary>
     public void Fit(long rows)
     {
@@ -76,13 +75,13 @@ internal sealed class RowCache(long capacity, int fingerprints)
         }
     }
 
-    /// <summary>Adds the ballots of some more rows to the table, without their records. One call at a time.</summary>
+    /// <summary>Loads the next page of ballots into the table, without reading records. Not reentrant.</summary>
     /// <param name="epoch">
     /// The current clear epoch. An entry of an older epoch is then labeled wrongly, which is harmless: readers ask only
     /// about ballots of the current one.
     /// </param>
     /// <param name="changes">See <see cref="IAcceptorStore.Changes"/>.</param>
-    /// <returns>False if the table has those of all rows, as far as they fit.</returns>
+    /// <returns>False if all ballots that fit were already loaded.</returns>
     public bool LoadBallots(long epoch, Func<long, int, IReadOnlyList<ChangedKey>> changes)
     {
         var table = _ballots;

@@ -14,7 +14,7 @@ internal sealed class CompactionLimit : IDisposable
 {
     private const long Excess = 1L << 40;
 
-    /// <param name="kept">Bytes of the disk that are left to commits.</param>
+    /// <param name="kept">The disk space, in bytes, that compactions must leave free for commits.</param>
     public CompactionLimit(long kept)
     {
         var environment = rocksdb_create_default_env();

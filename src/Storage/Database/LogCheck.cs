@@ -4,9 +4,9 @@ using Microsoft.Win32.SafeHandles;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Checks write-ahead logs and manifests, which share a format, for damage that RocksDB does not report in time. While
-/// it runs, it never reads them. When it starts, it hangs at a record in a plain log whose corrupted type byte says
-/// that the log is recycled.
+/// Checks write-ahead logs and manifests, which share a format, for damage that RocksDB does not report in time.
+/// RocksDB never reads these files while it runs. At startup, it hangs if a corrupted type byte marks a record of a
+/// plain (non-recycled) log as recycled.
 /// </summary>
 /// <remarks>
 /// A log has blocks of records, each with checksum, length and type. A recycled log is written over an older one, so

@@ -82,7 +82,7 @@ internal sealed class RocksIterator(nint iterator) : IDisposable
         else Next();
     }
 
-    /// <returns>The error that ended it, for <see cref="RocksException.Take"/>; 0 if there is none.</returns>
+    /// <returns>The iterator's error, for <see cref="RocksException.Take"/>; 0 if there is none.</returns>
     public nint Error()
     {
         nint error = 0;

@@ -10,7 +10,7 @@ namespace OrleansKv.Storage;
 /// library; its own bindings look up 2,900 functions by reflection in each process, which takes half a second.
 /// </summary>
 /// <remarks>
-/// Where a function takes an error, it must be 0 before the call. If it is not 0 after it, it must be passed to
+/// An error parameter must be 0 before the call. A nonzero error afterward must be passed to
 /// <see cref="RocksException.Take"/>. A <c>nint</c> is the address of a C++ object, which its creator must destroy.
 /// </remarks>
 internal static partial class RocksNative
@@ -63,7 +63,7 @@ internal static partial class RocksNative
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_name(nint files, int index);
 
-    /// <summary>Describes the log that is being written. Fails if no file has its name.</summary>
+    /// <summary>Describes the current write-ahead log. Fails if its file is missing.</summary>
     [LibraryImport(Library)]
     public static partial nint rocksdb_get_current_wal_file(nint database, ref nint error);
 

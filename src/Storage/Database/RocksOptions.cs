@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 internal sealed class RocksOptions : IDisposable
 {
-    /// <summary>By how much the manifest may outgrow its initial size, if that is above its usual limit.</summary>
+    /// <summary>How far the manifest may grow beyond its initial size, if that exceeds the usual limit.</summary>
     public const int ManifestGrowthPercent = 500;
 
     private const int PointInTime = 2; // the log ends at the first damaged record
@@ -62,7 +62,7 @@ internal sealed class RocksOptions : IDisposable
         rocksdb_options_set_enable_write_thread_adaptive_yield(handle, 0);
         rocksdb_options_set_db_write_buffer_size(handle, (nuint)options.MemtableBytes);
         rocksdb_options_set_max_total_wal_size(handle, (ulong)options.LogBytes);
-        // Otherwise all files stay open, several thousand with a hundred gigabytes.
+        // Without a limit, RocksDB keeps all files open: several thousand for 100 GB.
         if (new OpenFiles(options.OpenFileLimit ?? OpenFiles.Current.Limit) is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
         rocksdb_options_set_use_direct_reads(handle, (byte)(options.HasDirectReads ? 1 : 0));
@@ -100,7 +100,7 @@ internal sealed class RocksOptions : IDisposable
         options, cache,
         // Only registers are looked up by their keys.
         $"block_based_table_factory.filter_policy=bloomfilter:{BitsPerKey}",
-        // Most keys of a large store are not among the rows in memory, and searching those is a fifth of a read.
+        // Most keys of a large store are not in the memtables, and searching those takes 20% of a read's time.
         "memtable_whole_key_filtering=true",
         // The filter's size as a fraction of the memtable: 10 bits for a row of 250 bytes.
         "memtable_prefix_bloom_size_ratio=5e-3",

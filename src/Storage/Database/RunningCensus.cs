@@ -1,7 +1,7 @@
 namespace OrleansKv.Storage;
 
 /// <summary>The counts and hash sums over all rows (<see cref="KeyCensus"/>), as every commit updates them.</summary>
-/// <param name="IsWhole">False if it began from zero on a store that already had rows.</param>
+/// <param name="IsWhole">False if summing began when the store already had rows, which are missing.</param>
 internal readonly record struct RunningCensus(KeyCensus Sums, bool IsWhole)
 {
     /// <summary>

@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : IDisposable
 {
-    /// <summary>How often a file must be missed in a row: RocksDB may replace it during a look.</summary>
+    /// <summary>Attempts before a file counts as missing, since RocksDB may be replacing it just then.</summary>
     private const int Looks = 3;
 
     /// <summary>A file that RocksDB never replaces, which distinguishes the database from a copy.</summary>
@@ -48,7 +48,7 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
             }
             catch (FileNotFoundException)
             {
-                // It is missing at this look.
+                // The file is missing in this attempt.
             }
         return false;
     }
@@ -70,7 +70,7 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
         bool IsBefore(string other) => string.CompareOrdinal(other, _manifest) < 0;
     }
 
-    /// <summary>Whether the folder has all bytes that RocksDB lists. A list that has changed proves nothing.</summary>
+    /// <summary>Whether the folder has all the data that RocksDB lists. True if that list has just changed.</summary>
     private bool HasData()
     {
         var listed = database.DataBytes;

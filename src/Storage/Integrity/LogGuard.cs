@@ -75,8 +75,8 @@ internal sealed class LogGuard : IDisposable
     }
 
     /// <summary>
-    /// Checks the log of an idle store too, and verifies the checksums of the records since the previous call. For one
-    /// thread at a time, beside the commits.
+    /// Checks the log even if the store is idle, and verifies the checksums of the records since the previous call. For
+    /// one thread at a time; it may run concurrently with commits.
     /// </summary>
     /// <returns>Whether a log was replaced since the previous call, here or by a commit.</returns>
     public bool Check()
@@ -100,7 +100,7 @@ internal sealed class LogGuard : IDisposable
         }
     }
 
-    /// <summary>Begins a new log, and returns when all earlier commits are in tables.</summary>
+    /// <summary>Rotates the log, and returns once all earlier commits are flushed to SST files.</summary>
     public void Replace()
     {
         lock (_gate)

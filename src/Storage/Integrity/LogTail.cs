@@ -10,7 +10,7 @@ namespace OrleansKv.Storage;
 /// </remarks>
 internal sealed class LogTail : IDisposable
 {
-    /// <summary>Enough to include the checksum with which every commit ends, and less than the first record.</summary>
+    /// <summary>Covers the checksum that ends every commit, but is shorter than a log's first record.</summary>
     private const int TailBytes = 16;
 
     /// <summary>Up to this size, one read of a whole record costs less than a second system call.</summary>
@@ -45,7 +45,7 @@ internal sealed class LogTail : IDisposable
     public bool HasLeft =>
         (_identity is null || FileIdentity.Of(_pathBytes) != _identity) && FileIdentity.HasLeft(_file, Path);
 
-    /// <summary>Whether the last known record still ends as it did.</summary>
+    /// <summary>Whether the last bytes of the last known record are unchanged.</summary>
     public bool IsIntact => ReadTail(_file, End) == _tail;
 
     /// <summary>Whether nothing was appended to the log after the position at which it was opened.</summary>

@@ -13,7 +13,7 @@ internal sealed class ManifestCheck(RocksDatabase database)
     private long _version = -1;
     private long _verifiedBytes;
 
-    /// <summary>Verifies the last records of the previous call, and all since.</summary>
+    /// <summary>Verifies the records added since the previous call, and the last ones before them.</summary>
     public bool IsIntact()
     {
         // The lookup lists all files, so it is repeated only after a flush or compaction.

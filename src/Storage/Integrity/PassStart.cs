@@ -17,7 +17,7 @@ internal static class PassStart
     /// <summary>
     /// Chooses the key at which passes begin in this run of the node. Reads the keys of about one SST file.
     /// </summary>
-    /// <param name="boot">The number of that start.</param>
+    /// <param name="boot">The node's current boot number.</param>
     /// <returns>The key in UTF-8; empty to begin at the first key.</returns>
     public static byte[] KeyFor(RocksDatabase database, long boot)
     {

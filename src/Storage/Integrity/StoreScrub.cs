@@ -9,8 +9,8 @@ namespace OrleansKv.Storage;
 /// the index of changes. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// It reads a snapshot: hard links to the files of the store in a folder beside it, which is deleted at the end. Files
-/// that the store deletes meanwhile take their space until then.
+/// The scrub reads a snapshot: hard links to the store's files in a sibling folder, which is deleted at the end. Until
+/// then, files that the store deletes still take disk space.
 /// </remarks>
 public sealed class StoreScrub : IDisposable
 {
@@ -38,7 +38,7 @@ public sealed class StoreScrub : IDisposable
     private Tally _changes;
 
     /// <param name="boot">The number of this start of the node, which decides where the pass begins.</param>
-    /// <param name="record">Called with damage; returns what to throw.</param>
+    /// <param name="record">Records damage that was found, and returns the exception to throw.</param>
     /// <exception cref="StoreException">The store is damaged, or its snapshot could not be made.</exception>
     internal StoreScrub(
         string folder, RocksDatabase database, StoreOptions options, long boot,
@@ -77,7 +77,7 @@ public sealed class StoreScrub : IDisposable
 
     /// <summary>Reads and verifies the next part of the store. Blocks while the disk is read.</summary>
     /// <param name="read">The approximate number of bytes read from the disk.</param>
-    /// <returns>False when everything was read and is whole.</returns>
+    /// <returns>False once everything has been read and found intact.</returns>
     /// <exception cref="StoreException">The store is damaged, which is recorded; or it cannot be read.</exception>
     public bool Step(out long read)
     {
@@ -160,7 +160,7 @@ public sealed class StoreScrub : IDisposable
         tally = new(tally.Rows + 1, unchecked(tally.Sum + Hash.Of(hashes)));
     }
 
-    /// <summary>Any other damaged block fails the read that meets it.</summary>
+    /// <summary>Checks for a damaged Bloom filter block. Unlike other damage, that does not fail a read.</summary>
     private void ThrowIfFilterIsDamaged()
     {
         if (_snapshot.HasMetDamagedBlock()) throw new CodecException("the filter of a table has a wrong checksum");

@@ -11,8 +11,8 @@ namespace OrleansKv.Storage;
 /// </summary>
 /// <remarks>
 /// The mark is written after each commit, without a sync. It survives a crash of the process; a power failure may leave
-/// it older than the database, never newer. Two slots are written in turn, so that a torn write spares one. Space for
-/// the damage record is allocated in advance, so that it can be written on a full disk.
+/// it older than the database, never newer. Two slots are written alternately, so that one survives a torn write. Space
+/// for the damage record is allocated in advance, so that it can be written on a full disk.
 /// </remarks>
 internal sealed class SyncMark : IDisposable
 {

@@ -3,7 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The state of a replica in memory, for tests and simulation: atomic batches, no disk.
+/// A replica's state in memory, with atomic batches but no durability. Used by the simulation, by in-memory test nodes,
+/// and as a non-voting placeholder by a node whose data folder belongs to another node.
 /// </summary>
 public sealed class MemoryStore : IAcceptorStore
 {

@@ -8,14 +8,12 @@ namespace OrleansKv.Storage;
 /// node nor on the time: all replicas hold the same entry under the same ballot, so each entry is chosen.
 /// </summary>
 /// <remarks>
-/// It writes batches without the log, so the file need not be sorted. Ingesting sorted files would save only about a
-/// fifth, because most of the time goes to unpacking and compressing.
+/// Batches bypass the write-ahead log, and the file need not be sorted. Ingesting sorted files would save only about
+/// 20%, because most of the time is spent decompressing and compressing.
 /// </remarks>
 public static class BackupLoad
 {
-    /// <summary>
-    /// The bytes in one write batch: few enough that its rows are collected in the youngest generation.
-    /// </summary>
+    /// <summary>The size of a write batch: small enough that its rows are garbage collected in gen 0.</summary>
     private const int BatchBytes = 256 * 1024;
 
     /// <summary>
@@ -27,7 +25,7 @@ public static class BackupLoad
     public static Guid DigestOf(BackupHeader header) => new(header.Digest.Span[..16]);
 
     /// <summary>Creates the database in the folder, and fills it from the backup.</summary>
-    /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
+    /// <param name="entries">All entries of the file. If enumerating them throws, no store is created.</param>
     internal static void Run(
         string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries,
         PolicyTable policies) =>

@@ -24,7 +24,7 @@ public sealed class LockedStore : IDisposable
     /// <summary>The identity and configuration of the folder's store; null if the folder has none.</summary>
     public StorePeek? Found { get; private set; }
 
-    /// <summary>Whether the store is that of release 0.1, which <see cref="Open"/> converts for good.</summary>
+    /// <summary>Whether the store is from release 0.1, which <see cref="Open"/> converts irreversibly.</summary>
     public bool NeedsConversion => Found is not null && !_isDatabase;
 
     /// <summary>Takes the exclusive lock of the folder, which is created if it does not exist.</summary>
@@ -74,7 +74,7 @@ public sealed class LockedStore : IDisposable
     }
 
     /// <summary>Creates the store from a backup, in place of a <see cref="StorePeek.IsUnused"/> one.</summary>
-    /// <param name="entries">All entries of the file. If they throw, the folder is left without a store.</param>
+    /// <param name="entries">All entries of the file. If enumerating them throws, no store is left.</param>
     /// <exception cref="FormatException">The backup has a key twice, or a damaged history.</exception>
     /// <exception cref="StoreException">The store cannot be written.</exception>
     public void Load(

@@ -40,7 +40,7 @@ internal static class StoreOpening
             new RocksDatabase(folder, path, options with { ToleratesLogGaps = hasNoLog }, readOnly: true);
         var found = Load(database, folder);
 
-        // A clean stop leaves an empty log. The store does without it only if the mark shows that it held no commit.
+        // A clean stop leaves an empty log, so a missing log is harmless only if the sync mark proves a clean stop.
         if (hasNoLog
             && (MarkOf(folder, found) is null || !SyncMark.RestsAt(folder, found.Identity.DiskId, found.State.Commits)))
             throw StoreErrors.Damaged(folder, "its write-ahead logs, store/*.log, are missing");
@@ -61,8 +61,8 @@ internal static class StoreOpening
             else if (RecycledLogs.CutRemains(path)) found = Inspect(folder, options)!;
             if (LossOf(MarkOf(folder, found), found.State) is not { } loss) return options;
 
-            // The logs may have commits behind a gap, which a recovery needs. Replaying them would hide the gap from
-            // the mark, so the disk must first have lost its vote for good.
+            // The logs may hold commits after a gap, which a recovery needs. Replaying them would hide the gap from the
+            // sync mark, so first record that the disk must never vote again.
             using var mark = SyncMark.Open(folder, found.Identity.DiskId);
             if (mark.Loss is null) mark.Lose(loss);
             return tolerant;
@@ -196,7 +196,7 @@ internal static class StoreOpening
         }
     }
 
-    /// <summary>The loss that the sync mark records or reveals; null if there is none. Writes nothing.</summary>
+    /// <summary>The data loss that the sync mark records or reveals; null if there is none. Read-only.</summary>
     public static string? LossBeside(string folder, StoredMeta meta)
     {
         try

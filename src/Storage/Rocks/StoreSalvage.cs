@@ -85,8 +85,8 @@ public sealed class StoreSalvage : IDisposable
     }
 
     /// <summary>
-    /// The values and histories of this replica in its clear epoch, in byte order of the keys, with those of
-    /// applications and without the store's own. Some may never have been chosen.
+    /// Reads this replica's values and histories of the current clear epoch, in key order. Includes application keys,
+    /// but not the store's internal keys. Some entries may never have been chosen.
     /// </summary>
     public IEnumerable<KeyValuePair<Key, Entry>> Entries()
     {
@@ -121,15 +121,15 @@ public sealed class StoreSalvage : IDisposable
     }
 
     /// <summary>Opens the store as a node would.</summary>
-    /// <param name="loss">What is damaged.</param>
-    /// <returns>Null when it is damaged.</returns>
+    /// <param name="loss">A description of the damage, if any.</param>
+    /// <returns>Null if the store is damaged.</returns>
     private RocksDatabase? TryOpen(out StoredMeta? meta, out string? loss)
     {
         meta = null;
         RocksDatabase? database = null;
         try
         {
-            // Without logs, the store is whole only after a clean stop. Otherwise the inspection throws.
+            // Without logs, the store is intact only after a clean stop. Otherwise the inspection throws.
             var needsNoLog = StoreOpening.HasNoLog(_folder)
                 && StoreOpening.Inspect(_folder, StoreOptions.Default) is not null;
             database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// nothing but values: the space that deletes and compactions need is on the disk.
 /// </summary>
 /// <param name="use">The size of the store, and the free space and size of its disk, in bytes.</param>
-/// <param name="ballast">Null: the reserve is not protected from other programs.</param>
+/// <param name="ballast">Protects the reserve from other programs; null for no protection.</param>
 internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Ballast? ballast = null)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -47,9 +47,9 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     }
 
     /// <summary>
-    /// Bytes that a compaction may use on the disk for a while. It leaves the reserve free or, on a nearly full disk,
-    /// an eighth of it for commits. On such a disk it is also limited to the size of the ballast, because another
-    /// program may keep filling the disk while the compaction runs.
+    /// The temporary disk space that a compaction may use, in bytes. It leaves the reserve free or, on a nearly full
+    /// disk, an eighth of the reserve for commits. On such a disk it is also limited to the size of the ballast file,
+    /// because another program may keep filling the disk while the compaction runs.
     /// </summary>
     public long Spare
     {

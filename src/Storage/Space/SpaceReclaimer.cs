@@ -2,17 +2,16 @@ namespace OrleansKv.Storage;
 
 /// <summary>Returns the space of superseded records to the disk, which RocksDB does not do by itself.</summary>
 /// <remarks>
-/// The database is compacted when superseded records take more than half of the space that records take, and 64 MiB
-/// more; while the disk is nearly full, when they take a 64th and 1 MiB. So the store takes at most about twice what
-/// its live records take. Under a quota it is also compacted when they take more than is left of the quota, so that
-/// overwrites alone do not use it up.
+/// A compaction starts when superseded records exceed half of the stored bytes plus 64 MiB or, on a nearly full disk,
+/// 1/64 plus 1 MiB. The store therefore stays within about twice the size of its live records. With a quota, one also
+/// starts when superseded records exceed the remaining quota, so that overwrites alone cannot use it up.
 ///
-/// Each time, live records are copied out of the oldest quarter of their files, where the fewest are left. On a nearly
-/// full disk it is as many files as fit into the free space, so that a little space makes more. RocksDB's own
-/// collection of blobs would fill such a disk, or free nothing.
+/// Each compaction copies the live records out of the oldest 25% of the blob files, which have the fewest. On a nearly
+/// full disk it copies as many files as fit into the free space, so that each pass makes room for the next. RocksDB's
+/// own blob garbage collection would fill such a disk, or free nothing.
 ///
-/// The files that releases up to 0.4 have written are copied once, whatever they hold: that compresses their records,
-/// and moves the small ones into the levels.
+/// Files written by release 0.4 or earlier are always copied once, which compresses their records and moves the small
+/// ones into SST files.
 /// </remarks>
 internal sealed class SpaceReclaimer : IDisposable
 {
@@ -93,7 +92,7 @@ internal sealed class SpaceReclaimer : IDisposable
         _timer.Change(TimeSpan.Zero, Pause); // until then every scan passes the erased rows
     }
 
-    /// <summary>Ends a compaction in progress, and waits for that.</summary>
+    /// <summary>Cancels a compaction in progress, and waits for it to stop.</summary>
     public void Dispose()
     {
         lock (_lock) _isDisposed = true;
@@ -143,7 +142,7 @@ internal sealed class SpaceReclaimer : IDisposable
         _failedAt is { } failed && _time.GetElapsedTime(failed) < PauseWithoutSuccess
         && !(IsDueForQuota() && IsWorthwhileWhenShort(Volatile.Read(ref _supersededSince)));
 
-    /// <returns>Which share of the files to copy, and the bytes that this may use; null if nothing is due.</returns>
+    /// <returns>The fraction of the files to copy, and the disk space for it; null if nothing is due.</returns>
     private (double Share, long Spare)? Plan()
     {
         // Commits are counted uncompressed, so the estimate of live bytes outgrows the files: cap it at their size.
@@ -187,7 +186,7 @@ internal sealed class SpaceReclaimer : IDisposable
         var copied = _database.Compact(share, spare, withChanges: isSwept || _options.QuotaBytes is not null);
         if (copied is not null)
         {
-            // What was written meanwhile is in files now, for the most part. Later compactions find what it replaced.
+            // Most writes made during the compaction are in files by now. Later compactions find what they replaced.
             Volatile.Write(ref _live, _database.LiveBytes - Math.Max(0, Volatile.Read(ref _shrunkMeanwhile)));
             _isExact = true;
         }

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Repairs the write-ahead logs that a crash of a release up to 0.8 can leave. These wrote each log over an older one,
-/// and cut off the older one's remains only after the next log had begun. If the process died in between, RocksDB finds
-/// a log longer than its successor says, and drops the successor with all its commits.
+/// Repairs the write-ahead logs that a crash of release 0.8 or earlier can leave. Those releases wrote each log over an
+/// older file, and truncated the leftover bytes only after the next log had begun. After a crash in between, RocksDB
+/// finds a log longer than its successor says, and drops the successor with all its commits.
 /// </summary>
 /// <remarks>A record of such a log has a checksum, a length, a type and the number of its log.</remarks>
 internal static class RecycledLogs

@@ -7,8 +7,8 @@ namespace OrleansKv.Storage;
 /// release looks only for store.db, and would otherwise start an empty node beside the real store.
 /// </summary>
 /// <remarks>
-/// Programs of feature level 1 refuse it too. So it is written only after a conversion or above that level, and going
-/// back to them works until then (rule R59).
+/// Releases at feature level 1 reject it too. So it is written only after a conversion or above that level, and a
+/// rollback to those releases works until then (rule R59).
 /// </remarks>
 internal static class StoreBarrier
 {
