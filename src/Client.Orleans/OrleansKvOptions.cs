@@ -3,7 +3,7 @@ using Microsoft.Extensions.Options;
 
 namespace OrleansKv.Client;
 
-/// <summary>How the client over Orleans retries and writes JSON.</summary>
+/// <summary>The retry and JSON options of the client over Orleans.</summary>
 public sealed class OrleansKvOptions
 {
     /// <summary>How long one attempt and one operation may take, and what is retried.</summary>

@@ -127,9 +127,9 @@ public static class OrleansKvServices
     }
 
     /// <summary>
-    /// Adds the store as <see cref="IKeyValueClient"/> to a process that already has an Orleans client of the
-    /// store, and gives that client's calls of the grains the same retries. Call it after UseOrleansClient. If its
-    /// Orleans belongs to another cluster, the start of the host fails.
+    /// Adds the store as <see cref="IKeyValueClient"/> to a process that already has an Orleans client of the store.
+    /// Direct calls to the store's grains get the same retries. Call it after UseOrleansClient. If that Orleans client
+    /// belongs to another cluster, the host fails at startup.
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>

@@ -1,8 +1,8 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One operation on a key: for a batch, or for <see cref="ChangeCalls.TryChangeAsync"/>. In a batch, a deadline in its
-/// options has no effect: the batch has one of its own.
+/// One operation on a key, for a batch or for <see cref="ChangeCalls.TryChangeAsync"/>. In a batch, the operation's own
+/// deadline is ignored, and that of the batch applies.
 /// </summary>
 /// <param name="Key">The key that it reads or changes.</param>
 public abstract record BatchOperation(string Key)

@@ -9,10 +9,10 @@ public abstract record BatchResult
     {
     }
 
-    /// <summary>How a get ended.</summary>
+    /// <summary>The result of a get.</summary>
     public sealed record Read(ReadResult Result) : BatchResult;
 
-    /// <summary>How a change ended.</summary>
+    /// <summary>The result of a change.</summary>
     public sealed record Written(WriteResult Result) : BatchResult;
 
     /// <summary>A node rejected the operation: it read and changed nothing.</summary>

@@ -111,8 +111,8 @@ public interface IKeyValueClient
         Detached.RunAsync(() => RangeCalls.FilterAsync(this, query, values, cancellationToken));
 
     /// <summary>
-    /// Reads the revisions that a key has kept, newest first and linearizably. A key that no history policy covers has
-    /// only its current one. <see cref="KeyHistory.Find"/> picks a revision.
+    /// Reads a key's retained revisions linearizably, newest first. A key without a history policy has only its current
+    /// revision. Use <see cref="KeyHistory.Find"/> to look up one revision.
     /// </summary>
     /// <exception cref="NotSupportedException">
     /// The node is older than 0.6, or a custom client does not implement this method.
@@ -122,9 +122,9 @@ public interface IKeyValueClient
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
 
     /// <summary>
-    /// Streams the changes of keys with a prefix from now on, until canceled. If its node is lost, the watch resumes
-    /// at another one after the last event. Events of one key arrive in the order of revisions and at least once;
-    /// intermediate revisions may be skipped, the last one never. <see cref="WatchOptions.History"/> delivers all.
+    /// Streams the changes of keys with a prefix from now on, until canceled. If its node fails, the watch resumes at
+    /// another node after the last event. A key's events arrive in revision order, at least once. Intermediate
+    /// revisions may be skipped, but never the latest; set <see cref="WatchOptions.History"/> to get them all.
     /// </summary>
     /// <param name="prefix">The prefix of the keys to watch; empty: all.</param>
     /// <exception cref="ArgumentException">

@@ -6,9 +6,9 @@ namespace OrleansKv.Client;
 
 /// <summary>Operations on bytes and text, which throw unless they succeed.</summary>
 /// <remarks>
-/// When the task of a change completes, the change is on the disks of a majority. All calls have the client's
-/// deadline, or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option,
-/// and a <see cref="RequestRefusedException"/> for what a node rejects.
+/// When the task of a change completes, the change is on the disks of a majority. All calls have the client's deadline,
+/// or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option, and a
+/// <see cref="RequestRefusedException"/> if a node rejects the request.
 /// </remarks>
 public static class PlainCalls
 {
@@ -20,7 +20,7 @@ public static class PlainCalls
         GetBytesAsync(client, key, options: null, cancellationToken);
 
     /// <inheritdoc cref="GetBytesAsync(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    /// <param name="options">The read options. Name the type: a bare new() binds to the cancellation token.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<ReadOnlyMemory<byte>?> GetBytesAsync(
         this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
@@ -37,7 +37,7 @@ public static class PlainCalls
         GetStringAsync(client, key, options: null, cancellationToken);
 
     /// <inheritdoc cref="GetStringAsync(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    /// <param name="options">The read options. Name the type: a bare new() binds to the cancellation token.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<string?> GetStringAsync(
         this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>

@@ -47,8 +47,8 @@ public static class RangeCalls
     }
 
     /// <summary>
-    /// Deletes the first key of a range and returns its entry: no two callers get the same one. Callers at the same
-    /// time are given different keys, so they may finish out of order.
+    /// Deletes the first key of a range and returns its entry. No two callers get the same entry. Concurrent callers
+    /// are given different keys, so they may finish out of order.
     /// </summary>
     /// <returns>Null if the range is empty.</returns>
     /// <exception cref="TakeUnknownException">

@@ -8,8 +8,8 @@ namespace OrleansKv.Client;
 /// retry safe.
 /// </summary>
 /// <remarks>
-/// Retried until the deadline: refused connections, 503 and 429 from a node, reads, and changes with a revision in
-/// their condition. Any other change whose answer was lost is retried <see cref="LostAnswerRetries"/> times.
+/// Refused connections, 503 and 429 responses, reads, and changes that are conditional on a revision are retried until
+/// the deadline. Any other change whose response was lost is retried <see cref="LostAnswerRetries"/> times.
 /// </remarks>
 public sealed class RetryPolicy
 {

@@ -98,6 +98,6 @@ public sealed record KeyHistory<T>(IReadOnlyList<KeyRevision<T>> Revisions, Hist
 /// The value; the type's default if the key was deleted or expired, or the value could not be deserialized.
 /// </param>
 /// <param name="ExpiresAt">When the value was due to expire; null: never.</param>
-/// <param name="Error">Why the stored value is not JSON of the type; null if it is, or if there is none.</param>
+/// <param name="Error">Why the value could not be deserialized; null on success, or if there is no value.</param>
 public sealed record KeyRevision<T>(
     long Revision, RevisionKind Kind, DateTimeOffset? Time, T? Value, DateTimeOffset? ExpiresAt, string? Error);

@@ -21,7 +21,7 @@ public abstract record StoreEvent(string? Token)
     /// <param name="Key">The key.</param>
     /// <param name="Value">The new value, or null if the watch was requested without values.</param>
     /// <param name="Revision">The revision of the key after the change.</param>
-    /// <param name="ExpiresAt">Time of expiry, on the clock of the nodes; null: never.</param>
+    /// <param name="ExpiresAt">When the key expires, by the nodes' clocks; null if it never does.</param>
     /// <param name="Token">The token with which a watch resumes after this event.</param>
     public sealed record Put(
         string Key, Value? Value, long Revision, DateTimeOffset? ExpiresAt, string? Token)
@@ -43,7 +43,7 @@ public abstract record StoreEvent(string? Token)
     public sealed record Cleared(long Epoch, string? Token) : StoreEvent(Token);
 
     /// <summary>
-    /// Changes may have been missed. Discard what you know: everything with the prefix follows as puts, then
+    /// Changes may have been missed, so discard your cached state. All keys with the prefix follow as puts, then
     /// <see cref="Synced"/>.
     /// </summary>
     public sealed record Resync(string Reason, string? Token) : StoreEvent(Token);
@@ -62,11 +62,11 @@ public abstract record StoreEvent(string? Token)
         : StoreEvent(Token);
 
     /// <summary>
-    /// Only with <see cref="WatchOptions.ReportConnection"/>: no node serves the watch, so what you know may be stale.
-    /// The client keeps trying.
+    /// Only with <see cref="WatchOptions.ReportConnection"/>: no node serves the watch, so your state may be stale. The
+    /// client keeps trying.
     /// </summary>
     public sealed record Disconnected(string Reason, string? Token) : StoreEvent(Token);
 
-    /// <summary>After <see cref="Disconnected"/>: a node serves the watch, and what was missed follows.</summary>
+    /// <summary>The watch has reconnected after <see cref="Disconnected"/>; missed events follow.</summary>
     public sealed record Reconnected(string? Token) : StoreEvent(Token);
 }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
 
-/// <summary>Reads and changes of up to 1,000 keys at one instant.</summary>
+/// <summary>Atomic reads and changes of up to 1,000 keys.</summary>
 public static class TransactionCalls
 {
     /// <summary>
@@ -60,8 +60,8 @@ public static class TransactionCalls
 
     /// <inheritdoc cref="GetManyAsync(IKeyValueClient, IEnumerable{string}, CancellationToken)"/>
     /// <param name="options">
-    /// The consistency, and the deadline of each request. Settled first settles every key, with a request for each. A
-    /// snapshot is always linearizable, also with Local. Name the type: a bare new() means a token.
+    /// The consistency, and the deadline of each request. Settled first sends a settled read for each key. A snapshot
+    /// is always linearizable, even with Local. Name the type: a bare new() binds to the cancellation token.
     /// </param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<IReadOnlyList<KeyEntry?>> GetManyAsync(
@@ -128,8 +128,8 @@ public static class TransactionCalls
 
     /// <summary>
     /// Reads keys, lets the function compute changes, and commits them if none of the keys has changed meanwhile.
-    /// Otherwise it calls the function again with the new values. Updates of one client that conflict take turns, so
-    /// share the client. By default, a key that is set loses its expiry: see <see cref="TransactionDraft.KeepExpiry"/>.
+    /// Otherwise it calls the function again with the new values. A client queues its own conflicting updates, so share
+    /// one client. By default, a key that is set loses its expiry: see <see cref="TransactionDraft.KeepExpiry"/>.
     /// </summary>
     /// <param name="keys">The keys that the function may read. It may also write others.</param>
     /// <param name="update">

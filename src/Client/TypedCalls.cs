@@ -10,10 +10,10 @@ namespace OrleansKv.Client;
 /// is trimmed or compiled ahead of time passes one from its JsonSerializerContext.
 /// </summary>
 /// <remarks>
-/// When the task of a set completes, the value is on the disks of a majority. All calls have the client's deadline,
-/// or that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option and for a value
-/// whose content would not come back from its JSON, and a <see cref="RequestRefusedException"/> for what a node
-/// rejects. A <see cref="Value"/> is stored and read unchanged. A read matches member names without regard to case.
+/// When the task of a set completes, the value is on the disks of a majority. All calls have the client's deadline, or
+/// that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option and for a value
+/// whose content would be lost in serialization, and a <see cref="RequestRefusedException"/> if a node rejects the
+/// request. A <see cref="Value"/> is stored and read unchanged. A read matches member names without regard to case.
 /// </remarks>
 public static class TypedCalls
 {
@@ -36,7 +36,7 @@ public static class TypedCalls
         GetAsync(client, key, type, options: null, cancellationToken);
 
     /// <inheritdoc cref="GetAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    /// <param name="options">The read options. Name the type: a bare new() binds to the cancellation token.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static Task<T?> GetAsync<T>(
         this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
@@ -67,7 +67,7 @@ public static class TypedCalls
         FindAsync(client, key, type, options: null, cancellationToken);
 
     /// <inheritdoc cref="FindAsync{T}(IKeyValueClient, string, CancellationToken)"/>
-    /// <param name="options">The consistency and the deadline. Name the type: a bare new() means a token.</param>
+    /// <param name="options">The read options. Name the type: a bare new() binds to the cancellation token.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static Task<Entry<T>?> FindAsync<T>(
         this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>

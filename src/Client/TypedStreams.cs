@@ -4,8 +4,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Lists and watches of .NET types. Anyone may store anything under a prefix, so a value that is not JSON of the type
-/// is reported, not thrown. JSON's null is such a value, unless the type is a nullable value type.
+/// Lists and watches values of .NET types. Any client can store anything under a prefix, so a value that cannot be
+/// deserialized is reported instead of throwing. That includes JSON null, unless the type is a nullable value type.
 /// </summary>
 public static class TypedStreams
 {

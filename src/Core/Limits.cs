@@ -5,22 +5,22 @@ namespace OrleansKv;
 /// <summary>The store's limits on sizes, counts and times, each with its reason.</summary>
 public static class Limits
 {
-    /// <summary>Longest key, in bytes of UTF-8: a key is part of every message about its register.</summary>
+    /// <summary>The maximum key length in UTF-8 bytes. Every message about a key carries the key.</summary>
     public const int KeyBytes = 1024;
 
-    /// <summary>Longest value, in bytes: a value is copied whole to every replica on every change.</summary>
+    /// <summary>The maximum value size in bytes. Every change copies the whole value to every replica.</summary>
     public const int ValueBytes = 1024 * 1024;
 
-    /// <summary>Longest media type, in bytes: it is stored with every value.</summary>
+    /// <summary>The maximum media type length in bytes. It is stored with every value.</summary>
     public const int ContentTypeBytes = 256;
 
-    /// <summary>Longest time to live: 100 years, so that the sum with any clock is a valid date.</summary>
+    /// <summary>The maximum time to live: 100 years, so that the expiry is always a valid date.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromDays(36_500);
 
-    /// <summary>The most earlier revisions that a key may keep. Every change of the key rewrites them all.</summary>
+    /// <summary>The maximum number of earlier revisions per key. Every change rewrites them all.</summary>
     public const int HistoryRevisions = 1000;
 
-    /// <summary>The most history policies in a cluster. Every change is compared with their prefixes.</summary>
+    /// <summary>The maximum number of history policies. Every change is matched against their prefixes.</summary>
     public const int HistoryPolicies = 256;
 
     /// <summary>
@@ -35,8 +35,8 @@ public static class Limits
     public const int AppliedChanges = 16;
 
     /// <summary>
-    /// The most changes in one Paxos accept. The entry must keep the ids of all of them, to recognize their retries
-    /// (rule R13).
+    /// The maximum number of changes in one Paxos accept. The entry must keep the ids of all of them, to recognize
+    /// their retries (rule R13).
     /// </summary>
     public const int BatchChanges = AppliedChanges;
 
@@ -47,12 +47,12 @@ public static class Limits
     internal const int SmallTransactionKeys = 128;
 
     /// <summary>
-    /// The most keys in any transaction. Transactions with more than <see cref="SmallTransactionKeys"/> keys take turns
-    /// at their node.
+    /// The maximum number of keys in a transaction. Transactions with more than <see cref="SmallTransactionKeys"/> keys
+    /// take turns at their node.
     /// </summary>
     public const int LargeTransactionKeys = 1000;
 
-    /// <summary>The most bytes of values that one transaction may write. They are committed as one record.</summary>
+    /// <summary>The maximum value bytes that one transaction writes. They are committed as one record.</summary>
     public const int TransactionBytes = 4 * ValueBytes;
 
     /// <summary>
@@ -61,27 +61,27 @@ public static class Limits
     internal const int RecordBytes = 6 * ValueBytes;
 
     /// <summary>
-    /// The most operations that may wait at the proposer of one key; the next one is refused as not applied.
+    /// The maximum number of operations queued at one key's proposer. Further ones are rejected as not applied.
     /// </summary>
     public const int ProposerQueue = 4096;
 
     /// <summary>
-    /// The most operations that may wait at all proposers of a process; the next one is refused as not applied.
+    /// The maximum number of operations queued at all proposers of a process. Further ones are rejected as not applied.
     /// </summary>
     public const int WaitingOperations = 65_536;
 
     /// <summary>
-    /// The most bytes of operations that may wait at all proposers of a process: as many as a replica's queue holds.
+    /// The maximum bytes of operations queued at all proposers of a process; the same as for a replica's queue.
     /// </summary>
     public const long WaitingBytes = 128 * 1024 * 1024;
 
     /// <summary>
-    /// The most requests that may wait for a replica's disk writer; the next one is refused as not applied.
+    /// The maximum number of requests queued for a replica's disk writer. Further ones are rejected as not applied.
     /// </summary>
     public const int ReplicaQueue = 65_536;
 
     /// <summary>
-    /// The most bytes that may wait for the writer of one replica. A count alone would not bound memory, because values
+    /// The maximum bytes queued for a replica's disk writer. A count alone would not bound memory, because values
     /// differ in size by a factor of a thousand.
     /// </summary>
     public const long ReplicaQueueBytes = 128 * 1024 * 1024;
@@ -97,8 +97,8 @@ public static class Limits
     public const long IdleProposerBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The most promised ballots that a node remembers for evicted proposers, so that the next write of such a key can
-    /// skip the prepare round. Each takes about 30 bytes. The newest half is kept, the rest as long as there is room.
+    /// How many promised ballots a node remembers for evicted proposers, so that the next write of such a key can skip
+    /// the prepare round. Each takes about 30 bytes. The newest half is kept, the rest as long as there is room.
     /// </summary>
     public const int ParkedTerms = 1_000_000;
 
@@ -106,13 +106,13 @@ public static class Limits
     internal const int SoleWriterKeys = 4096;
 
     /// <summary>
-    /// The most requests that may wait for the answers of one peer; the next one counts as not delivered.
+    /// The maximum number of requests awaiting one peer's replies. Further ones count as not delivered.
     /// </summary>
     public const int PeerQueue = 65_536;
 
     /// <summary>
-    /// Longest frame on a peer stream, in bytes, apart from the record of a transaction in it: a frame is closed after
-    /// 1 MiB, and its last message may be a page of the longest keys.
+    /// The maximum size of a frame on a peer stream, in bytes, not counting a transaction's commit record. A frame is
+    /// closed after 1 MiB, but its last message may be a page of the longest keys.
     /// </summary>
     public const int FrameBytes = 4 * 1024 * 1024;
 
@@ -122,18 +122,18 @@ public static class Limits
     internal const int LongestFrame = FrameBytes - ValueBytes + RecordBytes;
 
     /// <summary>
-    /// The most bytes of replies that may be queued on all peer streams together. Further replies are dropped, and
-    /// their requests retried. A peer that catches up asks for 16 values at a time.
+    /// The maximum bytes of replies queued on all peer streams together. Further replies are dropped, and their
+    /// requests retried. A peer that catches up asks for 16 values at a time.
     /// </summary>
     public const long PeerReplyBytes = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The most open connections on the peer port; beyond that, the longest idle one is closed. A peer uses two or
-    /// three.
+    /// The maximum number of connections on the peer port. Beyond it, the one that has been idle longest is closed. A
+    /// peer uses two or three.
     /// </summary>
     public const int PeerConnections = 256;
 
-    /// <summary>The most keys in one page of a listing.</summary>
+    /// <summary>The maximum number of keys in one page of a listing.</summary>
     public const int PageKeys = 1000;
 
     /// <summary>
@@ -153,17 +153,17 @@ public static class Limits
     public const long RevisionFloor = 1L << 53;
 
     /// <summary>
-    /// Highest configuration epoch: replacing a disk takes two. Ballots have room for 31 bits of it (rule R44).
+    /// The maximum configuration epoch. Replacing a disk uses two epochs, and ballots have 31 bits for it (rule R44).
     /// </summary>
     public const int LastConfiguration = 1 << 30;
 
     /// <summary>
-    /// The most voter configurations that a node may have missed, enough for 500 replaced disks. Without this limit, a
+    /// How many voter configurations a node may have missed: enough for 500 replaced disks. Without this limit, a
     /// forged peer message could raise the epoch so high that no disk could be replaced again.
     /// </summary>
     public const int MissedConfigurations = 1000;
 
-    /// <summary>The most voting nodes in one configuration of the cluster.</summary>
+    /// <summary>The maximum number of voting nodes in one configuration of the cluster.</summary>
     public const int Voters = 7;
 
     /// <summary>
@@ -173,7 +173,7 @@ public static class Limits
     public const long LastBoot = (1L << 48) - 1;
 
     /// <summary>
-    /// Highest sequence number of a replica's stored changes: a million a second for two thousand years.
+    /// The maximum change number of a replica: enough for a million changes per second for 2,000 years.
     /// </summary>
     public const long LastChange = (1L << 56) - 1;
 
@@ -184,16 +184,16 @@ public static class Limits
     internal const long ClockLeadMilliseconds = 5000;
 
     /// <summary>
-    /// Kept for released programs. The limit on the keys of a transaction is <see cref="LargeTransactionKeys"/>.
+    /// Kept for compatibility. The limit on the keys of a transaction is <see cref="LargeTransactionKeys"/>.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int TransactionKeys = 128;
 
-    /// <summary>Kept for released programs. The keys in use are limited by their memory, not by this number.</summary>
+    /// <summary>Kept for compatibility. Active keys are limited by their memory, not by this number.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int ActiveKeys = 4096;
 
-    /// <summary>Kept for released programs. The limit on open watches is the node's option maxWatchers.</summary>
+    /// <summary>Kept for compatibility. The limit on open watches is the node's option maxWatchers.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int Watchers = 1000;
 }

@@ -4,7 +4,7 @@ using OrleansKv.Engine;
 namespace OrleansKv.Embedded;
 
 /// <summary>
-/// Writes backups of the store in the silos, as 'kv backup' does, and needs no HTTP port. It is a service of every silo
+/// Writes backups of the embedded store, like 'kv backup', but without an HTTP port. It is registered in every silo
 /// that holds a replica, and works once the host has started.
 /// </summary>
 public interface IOrleansKvBackups

@@ -19,16 +19,16 @@ public sealed class OrleansKvEmbeddedOptions
     private const int Places = 26;
 
     /// <summary>
-    /// The silos that hold a replica, as "host:port": one to seven, usually three. The port is one that only the
-    /// replicas use. The list has the same order on all silos, and "" keeps the place of a node that was removed.
-    /// Addresses may change at any time; the nodes themselves change only by <see cref="Joining"/> and
-    /// <see cref="Leaving"/>. A single node may have the port 0, for any free one.
+    /// The silos that hold a replica, as "host:port": one to seven, usually three. The port is dedicated to
+    /// replication. Use the same order on all silos, and "" as a placeholder for a removed node. Addresses may change
+    /// at any time, but nodes are added and removed only through <see cref="Joining"/> and <see cref="Leaving"/>. A
+    /// single node may use port 0 to pick any free port.
     /// </summary>
     public IList<string> Nodes { get; } = [];
 
     /// <summary>
-    /// The entries of <see cref="Nodes"/> that are added to a store that exists. Their silos start with empty folders,
-    /// and wait until they have the data. An entry that is a node already is ignored.
+    /// The entries of <see cref="Nodes"/> to add to an existing store. Their silos start with empty folders, and wait
+    /// until they have copied the data. An entry that is already a node is ignored.
     /// </summary>
     public IList<string> Joining { get; } = [];
 
@@ -39,8 +39,8 @@ public sealed class OrleansKvEmbeddedOptions
     public IList<string> Leaving { get; } = [];
 
     /// <summary>
-    /// The entry of <see cref="Nodes"/> that is this silo. Null: the one with the name or an address of this machine.
-    /// With <see cref="HttpPort"/>, a silo that is not in the list holds no replica.
+    /// The entry of <see cref="Nodes"/> that is this silo. If null, the entry that matches this machine's name or
+    /// address. With <see cref="HttpPort"/>, a silo that is not in the list holds no replica.
     /// </summary>
     public string? Self { get; set; }
 
@@ -66,8 +66,8 @@ public sealed class OrleansKvEmbeddedOptions
     public string? CertificateCluster { get; set; }
 
     /// <summary>
-    /// With TLS: the first admin token of a new cluster, at least 32 characters; on a silo without a replica, the
-    /// token that it presents.
+    /// With TLS, the first admin token of a new cluster, at least 32 characters. On a silo without a replica, the token
+    /// with which it authenticates.
     /// </summary>
     public string? Token { get; set; }
 
@@ -106,8 +106,8 @@ public sealed class OrleansKvEmbeddedOptions
     public int BackupKeep { get; set; } = new BackupOptions().Keep;
 
     /// <summary>
-    /// Memory for the caches of this silo's replica, 16 to 1,048,576 MiB. Null: an eighth of what .NET may use, which
-    /// follows the limit of a container, but at most 1,024.
+    /// Memory for the caches of this silo's replica, 16 to 1,048,576 MiB. If null, an eighth of the memory available to
+    /// .NET (which respects container limits), but at most 1,024 MiB.
     /// </summary>
     public int? CacheMiB { get; set; }
 

@@ -1,8 +1,8 @@
 namespace Orleans.Streams;
 
 /// <summary>
-/// The events that an OrleansKv stream provider has given up delivering. A silo has it as a keyed service under the
-/// name of the provider. A failure of the store is an <see cref="OrleansException"/>.
+/// The events that an OrleansKv stream provider has given up delivering. It is registered in the silo as a keyed
+/// service under the provider's name. Store failures throw <see cref="OrleansException"/>.
 /// </summary>
 public interface IStreamDeadLetters
 {
@@ -24,7 +24,7 @@ public interface IStreamDeadLetters
     Task<bool> DeleteAsync(string id, CancellationToken cancellationToken = default);
 }
 
-/// <summary>The events of one call of a producer, which one subscriber has failed to process.</summary>
+/// <summary>The events of one producer call that a subscriber failed to process.</summary>
 public sealed class StreamDeadLetter
 {
     private readonly IBatchContainer _batch;

@@ -11,8 +11,9 @@ public sealed class OrleansKvStreamOptions : OrleansKvProviderOptions
     public TimeSpan Retention { get; set; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// The number of queues that the streams share, 1 to 256; each is read by one silo. It is stored at the first
-    /// start, and another number then fails the start. Null, the default: the stored number, or 1 at the first start.
+    /// The number of queues that the streams share, 1 to 256; each is read by one silo. The number is stored at the
+    /// first start, and a different one later fails at startup. Default null: the stored number, or 1 at the first
+    /// start.
     /// </summary>
     public int? QueueCount { get; set; }
 }

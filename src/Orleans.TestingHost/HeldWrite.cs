@@ -10,7 +10,7 @@ public sealed class HeldWrite
 
     internal HeldWrite(WriteHold hold) => _hold = hold;
 
-    /// <summary>Waits until a client has sent the write. By then it has read what the write depends on.</summary>
+    /// <summary>Waits until a client has sent the write, and so has finished the reads that precede it.</summary>
     /// <exception cref="TimeoutException">No write of the key has arrived within a minute.</exception>
     public Task WaitUntilHeldAsync() => Waits.ForAsync($"a write of '{_hold.Key}'", _hold.Arrived);
 

@@ -15,8 +15,8 @@ namespace OrleansKv.TestingHost;
 /// and a silo with the key grains, in a <see cref="TestCluster"/>.
 /// </summary>
 /// <remarks>
-/// Every call returns when its effect holds, so a test needs no pauses. After a minute it throws a
-/// <see cref="TimeoutException"/> that says what it has waited for.
+/// Every call returns only once it has taken effect, so tests need no sleeps. After a minute it throws a
+/// <see cref="TimeoutException"/> that says what it was waiting for.
 /// </remarks>
 public sealed class OrleansKvTestCluster : IAsyncDisposable
 {
@@ -120,8 +120,8 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
 
     /// <summary>
     /// Drops the answers to the next successful writes of a key, after they were committed. It affects every client,
-    /// over Orleans and HTTP, and also batches and transactions. Over HTTP, those count if they ask to change the key,
-    /// even if a condition fails.
+    /// over Orleans and HTTP, and also batches and transactions. Over HTTP, a batch or transaction counts if it asks to
+    /// change the key, even if a condition fails.
     /// </summary>
     /// <param name="key">The key as the client names it; for a push, its prefix.</param>
     /// <param name="count">
@@ -158,7 +158,7 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
     /// <exception cref="TimeoutException">They do not; the message names a key that differs.</exception>
     public Task WaitUntilReplicasAgreeAsync() => _group.AgreeAsync();
 
-    /// <summary>Ends the clients and the nodes, and deletes their folder.</summary>
+    /// <summary>Stops the clients and the nodes, and deletes their folder.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;

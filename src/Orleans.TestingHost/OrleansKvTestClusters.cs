@@ -3,12 +3,12 @@ using OrleansKv.TestingHost;
 
 namespace Orleans.TestingHost;
 
-/// <summary>Gives the test clusters of Orleans a real store.</summary>
+/// <summary>Adds a real store to Orleans test clusters.</summary>
 public static class OrleansKvTestClusters
 {
     /// <summary>
     /// Gives the cluster an empty store of its own, on a free port and in a temporary folder, with the default grain
-    /// storage and reminders. The data outlasts the stop or kill of any silos, and ends with the cluster.
+    /// storage and reminders. The data survives stopping or killing any silo, and is deleted with the cluster.
     /// </summary>
     /// <remarks>
     /// Further OrleansKv providers that name no nodes use this store too. If the silos are configured with the

@@ -22,7 +22,7 @@ public sealed class OrleansKvTestNode
     /// <summary>Whether the node is running. False after a kill or a stop, until the restart.</summary>
     public bool IsRunning => _node.HasReplica;
 
-    /// <summary>Ends the node without notice: calls in flight lose their connections. Its folder is kept.</summary>
+    /// <summary>Kills the node abruptly: calls in flight lose their connections. Its folder is kept.</summary>
     public Task KillAsync() => _group.EndAsync(_node, isOrderly: false);
 
     /// <summary>Stops the node gracefully: first the others take over its keys. Its folder is kept.</summary>

@@ -17,16 +17,16 @@ public sealed class OrleansKvCacheOptions
     public string KeyPrefix { get; set; } = "cache/";
 
     /// <summary>
-    /// The part of a sliding window, 0 to 0.5, that must have passed before an access extends it: an
-    /// extension is a write to a majority of disks. Default 0.1: an entry with a window of 60 s expires 54 to
-    /// 60 s after its last access. 0 extends it at every access.
+    /// The fraction of a sliding window, 0 to 0.5, that must pass before an access extends it, since each extension is
+    /// a write to a majority of disks. Default 0.1: an entry with a window of 60 s expires 54 to 60 s after its last
+    /// access. 0 extends it at every access.
     /// </summary>
     [OptionRange(0, 0.5, "of the window")]
     public double SlidingSlack { get; set; } = 0.1;
 
     /// <summary>
-    /// The longest wait of one call for the store, retries included; 10 ms to 1 min. Default 1 s: far shorter
-    /// than the client's own deadline, because the caller of a cache can compute the value instead.
+    /// The time limit for one call, including retries; 10 ms to 1 min. Default 1 s: far shorter than the client's own
+    /// deadline, because the caller of a cache can compute the value instead.
     /// </summary>
     [OptionRange(0.01, 60, "seconds")]
     public TimeSpan Deadline { get; set; } = TimeSpan.FromSeconds(1);
@@ -40,7 +40,7 @@ public sealed class OrleansKvCacheOptions
     public TimeSpan BreakDuration { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The name under which AddKeyedOrleansKvHttp registered the client; null: the client without a name.
+    /// The name under which AddKeyedOrleansKvHttp registered the client; null for the unnamed client.
     /// </summary>
     public string? ClientName { get; set; }
 }

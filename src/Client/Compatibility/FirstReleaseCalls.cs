@@ -10,8 +10,8 @@ namespace OrleansKv.Client;
 /// <c>cancellation</c>.
 /// </summary>
 /// <remarks>
-/// Only a call that names this argument gets here: the parameter is required, and the compiler prefers a parameter
-/// by value to one with <c>in</c>. New calls need no counterpart.
+/// These overloads are chosen only if a call names that argument: the parameter is required, and the compiler prefers a
+/// by-value parameter to an <c>in</c> parameter. Newer methods need no such overload.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FirstReleaseCalls

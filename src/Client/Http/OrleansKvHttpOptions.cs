@@ -12,9 +12,9 @@ public sealed class OrleansKvHttpOptions
     private bool? _learnNodes;
 
     /// <summary>
-    /// Nodes of the cluster, or a balancer in front of them, as "host:port" or a URL. One is enough if it answers when
-    /// the program starts. A client starts with a random one, stays with it while it answers, and moves to the next
-    /// when it does not.
+    /// The cluster's nodes, or a load balancer in front of them, as "host:port" or a URL. One is enough if it responds
+    /// when the program starts. The client picks one at random, uses it while it responds, and then fails over to the
+    /// next.
     /// </summary>
     [NodeAddresses]
     public IList<string> Nodes { get; } = [];
@@ -58,8 +58,7 @@ public sealed class OrleansKvHttpOptions
     }
 
     /// <summary>
-    /// A watch that receives nothing for this long, not even a heartbeat, resumes at another node; 1 s to 1 h.
-    /// Default 30 s.
+    /// The time without any event or heartbeat after which a watch resumes at another node; 1 s to 1 h. Default 30 s.
     /// </summary>
     [OptionRange(1, 3600, "seconds")]
     public TimeSpan WatchSilence { get; set; } = TimeSpan.FromSeconds(30);

@@ -13,7 +13,7 @@ public static class OrleansKvHealthChecks
     /// <param name="builder">The result of services.AddHealthChecks().</param>
     /// <param name="name">The name of the check in reports.</param>
     /// <param name="clientName">
-    /// The name under which AddKeyedOrleansKvHttp registered the client; null: the client without a name.
+    /// The name under which AddKeyedOrleansKvHttp registered the client; null for the unnamed client.
     /// </param>
     /// <param name="failureStatus">What the check reports when the read fails; null: unhealthy.</param>
     /// <param name="tags">Tags by which checks can be selected.</param>

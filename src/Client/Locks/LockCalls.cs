@@ -90,7 +90,7 @@ public static class LockCalls
     /// released.
     /// </returns>
     /// <exception cref="OperationCanceledException">
-    /// The call was canceled. What the work threw after that is the inner exception.
+    /// The call was canceled. If the work then threw an exception, that is the inner exception.
     /// </exception>
     public static async Task RunWhileLeaderAsync(
         this IKeyValueClient client, string name, Func<LockLease, CancellationToken, Task> work,
@@ -128,7 +128,7 @@ public static class LockCalls
         client.RunWhileLeaderAsync(name, work, options: null, cancellationToken);
 
     /// <summary>Reads the leader of an election, or the holder of a lock, linearizably.</summary>
-    /// <returns>Null if nobody leads or holds it.</returns>
+    /// <returns>Null if there is no leader or holder.</returns>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
     public static async Task<LockHolder?> GetLeaderAsync(
         this IKeyValueClient client, string name, CancellationToken cancellationToken = default)
@@ -139,8 +139,8 @@ public static class LockCalls
     }
 
     /// <summary>
-    /// Yields the current leader and then each change, until canceled; null while nobody leads. A short term or
-    /// vacancy may be skipped, the last state never. It yields nothing while the store is unavailable.
+    /// Yields the current leader, and then each change of leader, until canceled; null while there is none. A short
+    /// leadership or vacancy may be skipped, but never the latest state. Yields nothing while the store is unavailable.
     /// </summary>
     public static IAsyncEnumerable<LockHolder?> WatchLeaderAsync(
         this IKeyValueClient client, string name, CancellationToken cancellationToken = default)

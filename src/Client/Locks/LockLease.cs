@@ -160,7 +160,7 @@ public sealed class LockLease : IAsyncDisposable
         SetAsync(key, value, type, WriteOptions.IfRevision(ifRevision), cancellationToken);
 
     /// <inheritdoc cref="SetAsync{T}(string, T, CancellationToken)"/>
-    /// <param name="options">The options of the write. Name the type: a bare new() means a token.</param>
+    /// <param name="options">The write options. Name the type: a bare new() binds to the cancellation token.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public Task<long> SetAsync<T>(
         string key, T value, WriteOptions? options, CancellationToken cancellationToken = default) =>

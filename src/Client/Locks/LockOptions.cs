@@ -23,7 +23,8 @@ public sealed record LockOptions
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// What others read about the holder, such as its address; at most 16 KiB of UTF-8. Default: "machine:process id".
+    /// A description of the holder that other clients can read, such as its address; at most 16 KiB of UTF-8. Default:
+    /// "machine:process id".
     /// </summary>
     public string Value { get; init; } = $"{Environment.MachineName}:{Environment.ProcessId}";
 

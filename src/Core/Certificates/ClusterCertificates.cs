@@ -3,8 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace OrleansKv;
 
 /// <summary>
-/// The certificate of a node or of an Orleans client, and those of the authority (CA) of its cluster, as 'kv certs'
-/// creates them in one folder: ca.crt, and NAME.crt with NAME.key. Changed files are read again.
+/// The certificate of a node or an Orleans client, together with its cluster's CA certificates. 'kv certs' creates them
+/// in one folder: ca.crt, NAME.crt and NAME.key. Files are reloaded when they change.
 /// </summary>
 public sealed class ClusterCertificates
 {

@@ -9,8 +9,8 @@ namespace OrleansKv;
 /// How many revisions are kept besides the current one: 1 to <see cref="Limits.HistoryRevisions"/>.
 /// </param>
 /// <param name="Age">
-/// How long a revision is kept after the next one has replaced it: a second to 100 years. Null: without a limit while
-/// the key has a value, and for <see cref="Limits.DeletedHistoryAge"/> after its deletion.
+/// How long a revision is kept after it was replaced: 1 s to 100 years. If null, there is no limit while the key has a
+/// value, and the limit is <see cref="Limits.DeletedHistoryAge"/> after its deletion.
 /// </param>
 public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = null)
 {

@@ -22,7 +22,7 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
     /// <summary>The history in the binary encoding of backups; empty if the key has none.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; init; }
 
-    /// <summary>Looks for one revision.</summary>
+    /// <summary>Finds a revision by its number.</summary>
     /// <returns>Null if it is not kept, or the key never had it.</returns>
     public KeyRevision? Find(long revision) => Revisions.FirstOrDefault(kept => kept.Revision == revision);
 }
@@ -31,8 +31,8 @@ public sealed record KeyHistory(IReadOnlyList<KeyRevision> Revisions, HistoryCut
 /// <param name="Revision">The revision that the change gave the key.</param>
 /// <param name="Kind">What the change did.</param>
 /// <param name="Time">
-/// When the change was made, by the clocks of the cluster; not before the previous one, unless that time came from a
-/// wrong clock. Null: not recorded.
+/// When the change was made, by the cluster's clocks; null if not recorded. It is never earlier than the previous
+/// revision's time, unless that came from a wrong clock.
 /// </param>
 /// <param name="Value">Set for a put.</param>
 /// <param name="ExpiresAt">When the value was due to expire; null: never.</param>
@@ -52,7 +52,7 @@ public enum RevisionKind
     Expire = 2,
 }
 
-/// <summary>Why a history reaches no further back. The numbers are stored, and sent between processes.</summary>
+/// <summary>Why a history has no older revisions. The numbers are part of the disk and wire formats.</summary>
 public enum HistoryCut
 {
     /// <summary>

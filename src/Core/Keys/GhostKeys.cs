@@ -9,8 +9,8 @@ namespace OrleansKv;
 /// Shasha 1994; S3-FIFO, J. Yang et al. 2023).
 /// </summary>
 /// <remarks>
-/// Not thread-safe. A direct-mapped table of hashes, eight bytes a key: a key may be forgotten early, and one key
-/// in many may be taken for another. Either costs only a wrong guess of the cache.
+/// Not thread-safe. A direct-mapped table of hashes, 8 bytes per key: a key may be forgotten early or, rarely, mistaken
+/// for another. Either only causes a poor caching decision.
 /// </remarks>
 public sealed class GhostKeys
 {

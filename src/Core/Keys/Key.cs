@@ -3,8 +3,8 @@ using System.Text;
 namespace OrleansKv;
 
 /// <summary>
-/// A key: non-empty, valid Unicode, at most <see cref="Limits.KeyBytes"/> bytes of UTF-8. Keys that begin with "_/"
-/// are reserved for the store itself, and no client can make one.
+/// A key: non-empty, valid Unicode, at most <see cref="Limits.KeyBytes"/> bytes of UTF-8. Keys that begin with "_/" are
+/// reserved for the store itself, and clients cannot create them.
 /// </summary>
 public readonly record struct Key
 {
@@ -15,7 +15,7 @@ public readonly record struct Key
 
     private Key(string text) => Text = text;
 
-    /// <summary>The text of the key. Null for the default of this type, which is not a key.</summary>
+    /// <summary>The text of the key; null for <c>default(Key)</c>, which is not a valid key.</summary>
     public string Text { get; }
 
     /// <summary>Whether the key belongs to the store itself: no clear and no client touches it.</summary>
@@ -85,7 +85,7 @@ public readonly record struct Key
     public static Key From(string text) => From(text, nameof(text));
 
     /// <summary>Validates the text and creates a key from it.</summary>
-    /// <param name="paramName">The parameter of the caller that the exception names.</param>
+    /// <param name="paramName">The parameter name to report in an exception.</param>
     /// <exception cref="ArgumentNullException">The text is null.</exception>
     /// <exception cref="ArgumentException">The text is not a key; the message says why.</exception>
     public static Key From(string text, string paramName)
@@ -96,8 +96,8 @@ public readonly record struct Key
             : throw new ArgumentException(error.Message(), paramName);
     }
 
-    /// <summary>Checks a prefix of keys, as listings and watches take it. It may be empty.</summary>
-    /// <param name="paramName">The parameter of the caller that the exception names.</param>
+    /// <summary>Validates a key prefix for a listing or a watch. It may be empty.</summary>
+    /// <param name="paramName">The parameter name to report in an exception.</param>
     /// <returns>The prefix, unchanged.</returns>
     /// <exception cref="ArgumentNullException">The prefix is null.</exception>
     /// <exception cref="ArgumentException">No key can start with the prefix; the message says why.</exception>

@@ -1,13 +1,13 @@
 namespace OrleansKv;
 
-/// <summary>The order of keys by their UTF-8 bytes, without encoding them.</summary>
+/// <summary>Compares keys in the order of their UTF-8 bytes, without encoding them.</summary>
 /// <remarks>
 /// UTF-16 code units sort the same way, except that surrogates (code points above U+FFFF) must sort after U+E000
 /// to U+FFFF.
 /// </remarks>
 public sealed class KeyOrder : IComparer<string>
 {
-    /// <summary>The one instance.</summary>
+    /// <summary>The singleton instance.</summary>
     public static readonly KeyOrder Instance = new();
 
     private KeyOrder()

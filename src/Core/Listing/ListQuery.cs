@@ -3,7 +3,7 @@ namespace OrleansKv;
 /// <summary>A request for one page of keys.</summary>
 /// <param name="Prefix">Only keys with this prefix; empty: all keys.</param>
 /// <param name="After">The cursor of the previous page; null for the first page.</param>
-/// <param name="Limit">The most keys in the page, 1 to <see cref="Limits.PageKeys"/>.</param>
+/// <param name="Limit">The maximum page size, 1 to <see cref="Limits.PageKeys"/>.</param>
 public sealed record ListQuery(string Prefix, string? After, int Limit)
 {
     /// <inheritdoc cref="KeyRange.From"/>
@@ -69,8 +69,8 @@ public enum ListMode
     Count = 1,
 
     /// <summary>
-    /// One key for a worker of a queue: the first that no other caller was given within the last second, or the first
-    /// of all if there is no such key. It is not reserved: it belongs to the caller that deletes it at its revision.
+    /// One key for a queue worker: the first that no other caller was given within the last second or, failing that,
+    /// the very first. The key is not reserved; it belongs to whichever caller deletes it at its revision.
     /// </summary>
     Next = 2,
 }

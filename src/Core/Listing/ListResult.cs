@@ -8,7 +8,7 @@ public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, s
 {
     private readonly long? _count;
 
-    /// <summary>The number of keys that the page covers, also if <see cref="ListMode.Count"/> left them out.</summary>
+    /// <summary>The number of keys that the page covers, even with <see cref="ListMode.Count"/>.</summary>
     public long Count
     {
         get => _count ?? Keys.Count;

@@ -13,9 +13,9 @@ public enum Consistency
     Local,
 
     /// <summary>
-    /// A linearizable read that also decides the key's earlier changes whose outcome was unknown: one that has not
-    /// taken effect by now never will, unless its request is still on its way to a node. It may write to the disks, and
-    /// needs the right to write the key.
+    /// A linearizable read that also decides the key's earlier changes with an unknown outcome. A change that has not
+    /// taken effect by then never will, unless its request is still on its way to a node. This read may write to disk,
+    /// and needs write permission for the key.
     /// </summary>
     Settled,
 }

@@ -48,10 +48,10 @@ public sealed class InsufficientStorageException(string reason)
     : KeyValueException($"The change was not applied: {reason}");
 
 /// <summary>
-/// The change may have taken effect, or may still. A retry is safe if the change has a revision as its condition, or
-/// an idempotency key that you gave it. UpdateAsync and UpdateManyAsync have neither: a second call may apply its
-/// function again, unless the function recognizes its own earlier change. To find out without a retry, read the key
-/// with <see cref="Consistency.Settled"/>: after a plain read, the change can still take effect.
+/// The change may have taken effect, or may still take effect. A retry is safe if the change is conditional on a
+/// revision, or if you gave it an idempotency key. UpdateAsync and UpdateManyAsync have neither: a second call may
+/// apply its function again, unless the function recognizes its own earlier change. To learn the outcome without a
+/// retry, read the key with <see cref="Consistency.Settled"/>; after a plain read, the change can still take effect.
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException(
@@ -90,7 +90,7 @@ public sealed class IncrementRefusedException(string reason) : KeyValueException
 public sealed class RequestRefusedException : KeyValueException
 {
     /// <summary>Creates the exception from the HTTP status, problem type and detail of a node's answer.</summary>
-    /// <param name="detail">The reason, for people.</param>
+    /// <param name="detail">The human-readable reason.</param>
     public RequestRefusedException(int status, string? type, string detail)
         : base($"{detail} ({status}{(type is null ? "" : " " + type)})")
     {

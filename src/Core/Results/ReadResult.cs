@@ -15,7 +15,7 @@ public abstract record ReadResult
     /// <param name="Value">The value with its media type.</param>
     /// <param name="Revision">The current revision, for a compare and set.</param>
     /// <param name="ExpiresAt">When the key expires; null: never.</param>
-    /// <param name="Confirmed">False for a local read: the entry may be stale, or may never have been chosen.</param>
+    /// <param name="Confirmed">False for a local read: the value may be stale, or never committed.</param>
     public sealed record Found(Value Value, long Revision, DateTimeOffset? ExpiresAt, bool Confirmed = true)
         : ReadResult
     {

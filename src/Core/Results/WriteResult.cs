@@ -43,7 +43,7 @@ public abstract record WriteResult
     /// <summary>The operation does not apply to a value of this media type; nothing was changed.</summary>
     public sealed record WrongType(string Reason) : WriteResult;
 
-    /// <summary>The value would become longer than a value may be; nothing was changed.</summary>
+    /// <summary>The value would exceed the size limit; nothing was changed.</summary>
     public sealed record TooLong(string Reason) : WriteResult;
 
     /// <summary>The idempotency key was used before, for a different request; nothing was changed.</summary>
@@ -68,7 +68,7 @@ public abstract record WriteResult
     public sealed record InsufficientStorage(string Reason) : WriteResult;
 
     /// <summary>
-    /// The change may have taken effect, or may still: it was sent to the replicas, but no majority answered.
+    /// The change may have taken effect, or may later: it was sent to the replicas, but no majority responded.
     /// </summary>
     public sealed record Unknown(string Reason) : WriteResult
     {

@@ -3,17 +3,18 @@ namespace OrleansKv;
 /// <summary>The status of the cluster, as seen by the node that answers the request.</summary>
 /// <param name="Node">The node that answers the request.</param>
 /// <param name="Silo">
-/// "up"; "starting"; "down": the node serves without grains and retries; "none": the cluster file has no membership.
+/// "up", "starting", "down" (the node serves without grains, and retries starting its silo), or "none" (the cluster
+/// file configures no membership).
 /// </param>
 /// <param name="Ready">The node is a voter and reaches a majority.</param>
 /// <param name="Problem">
 /// Why the node is not ready, has no vote or may have no silo; null when nothing is wrong.
 /// </param>
-/// <param name="Process">The process of the node that answers; null if it is not known.</param>
-/// <param name="Scrub">The verification of the disk of the node that answers; null if it is off.</param>
-/// <param name="Fill">The new disk of the node that answers is being filled; null when it is not.</param>
+/// <param name="Process">The answering node's process statistics; null if unknown.</param>
+/// <param name="Scrub">The answering node's background disk verification; null if it is off.</param>
+/// <param name="Fill">The progress of copying data to the answering node's new disk; otherwise null.</param>
 /// <param name="Verification">
-/// The comparison of all replicas that the node that answers runs or has run last; null if it has run none.
+/// The answering node's current or last comparison of all replicas; null if it has run none.
 /// </param>
 public sealed record ClusterStatus(
     string Node,
@@ -33,8 +34,8 @@ public sealed record ClusterStatus(
     public string Mode => Silo is "none" ? "standalone" : "orleans";
 
     /// <summary>
-    /// The kind of <see cref="Problem"/>, such as "no-vote" or "no-majority". The text may be reworded; codes are only
-    /// added. Null if nothing is wrong. Of a node up to 0.4, only "no-vote" and "filling" are known.
+    /// A stable code for <see cref="Problem"/>, such as "no-vote" or "no-majority"; null if nothing is wrong. Match on
+    /// this, not on the text. For a node of release 0.4 or earlier, only "no-vote" and "filling" are recognized.
     /// </summary>
     public string? ProblemCode { get => field ?? ReleasedTexts.CodeOfProblem(Node, Problem); init; }
 
@@ -43,7 +44,7 @@ public sealed record ClusterStatus(
     internal ClusterStatus OrProblem(string code, string? text) =>
         Problem is null && text is not null ? this with { Problem = text, ProblemCode = code } : this;
 
-    /// <summary>When the certificate of the node that answers, or a CA above it, expires; null without TLS.</summary>
+    /// <summary>When the answering node's certificate, or a CA in its chain, expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpires { get; init; }
 
     /// <summary>
@@ -68,8 +69,8 @@ public sealed record ClusterStatus(
     public long? ApplicationKeys { get; init; }
 
     /// <summary>
-    /// How often the Redis port of the node that answers has refused a command that it does not support, by name, since
-    /// the start of the process. Null without that port.
+    /// The number of unsupported commands that the answering node's Redis port has rejected since the process started,
+    /// by command name. Null if the node has no Redis port.
     /// </summary>
     public IReadOnlyDictionary<string, long>? RefusedRedisCommands { get; init; }
 
@@ -80,7 +81,7 @@ public sealed record ClusterStatus(
     public IReadOnlyDictionary<string, long>? SplitRedisCommands { get; init; }
 
     /// <summary>
-    /// The nodes that own keys, as the node that answers sees them: a change that is sent to its key's owner saves a
+    /// The nodes that own keys, as the answering node sees them. Sending a change to its key's owner saves a network
     /// hop. Null in a cluster without silos.
     /// </summary>
     public IReadOnlyList<string>? Owners { get; init; }
@@ -120,8 +121,7 @@ public sealed record ClusterStatus(
     public BackupStatus? Backup { get; init; }
 
     /// <summary>
-    /// The keys that clients have used most at the node that answers, in the last ten seconds at most. Null unless the
-    /// caller is an admin.
+    /// The most used keys at the answering node, over the last 10 s or less. Null unless the caller is an admin.
     /// </summary>
     public IReadOnlyList<BusyKey>? BusyKeys { get; init; }
 }
@@ -131,13 +131,14 @@ public sealed record ClusterStatus(
 /// </summary>
 /// <param name="Last">When the last backup of the whole store was completed, by a node or by hand; null: never.</param>
 /// <param name="Overdue">
-/// The node's backup folder has missed a whole interval; without one, the last backup is over eight days old.
+/// Whether the node's backup folder has missed a whole interval or, if it has no such folder, whether the last backup
+/// is more than eight days old.
 /// </param>
 /// <param name="Schedule">Null if the node that answers has no backup folder.</param>
 public sealed record BackupStatus(DateTimeOffset? Last, bool Overdue, BackupScheduleStatus? Schedule);
 
 /// <summary>The status of one node's automatic backups.</summary>
-/// <param name="Newest">When the newest of them began; null if the node has seen none.</param>
+/// <param name="Newest">When the newest backup began; null if the node has seen none.</param>
 /// <param name="Problem">Why the last attempt failed; null if it did not.</param>
 public sealed record BackupScheduleStatus(int IntervalSeconds, DateTimeOffset? Newest, string? Problem);
 
@@ -154,7 +155,7 @@ public sealed record BusyKey(string Key, string? Application, double ReadsPerSec
 /// The status of a change of the voting nodes. Until the change ends, every operation needs a majority of both the old
 /// and the new voters.
 /// </summary>
-/// <param name="To">The names of the voters after it, in order.</param>
+/// <param name="To">The names of the voters after the change, in order.</param>
 /// <param name="Joining">The future voters whose disks are new: nodes that are added, and replaced disks.</param>
 /// <param name="Step">"filling": the new disks copy the keys; "handover": every key is checked on both sets.</param>
 /// <param name="Progress">How much of the step is done, 0 to 1; null if the node that answers does not know.</param>
@@ -165,7 +166,7 @@ public sealed record ChangeStatus(
 /// <param name="FreeBytes">Free space on the disk of the store.</param>
 /// <param name="TotalBytes">Size of that disk.</param>
 /// <param name="SlowCommits">Commits of the last minute that took longer than 100 ms.</param>
-/// <param name="LongestCommitSeconds">The longest of them; 0 if there was none.</param>
+/// <param name="LongestCommitSeconds">The duration of the longest slow commit; 0 if there was none.</param>
 /// <param name="HangsForSeconds">How long the commit in progress has been running, if the disk hangs.</param>
 public sealed record DiskStatus(
     long FreeBytes, long TotalBytes, int SlowCommits, double LongestCommitSeconds, double? HangsForSeconds);
@@ -175,8 +176,8 @@ public sealed record DiskStatus(
 /// </summary>
 /// <param name="Records">The records that the disk has already, including those of deleted keys.</param>
 /// <param name="Bytes">The size of the values that were copied since the start of the process.</param>
-/// <param name="RecordsLeft">About as many are missing; null when unknown.</param>
-/// <param name="SecondsLeft">An estimate by the rate so far; null while there is none.</param>
+/// <param name="RecordsLeft">An estimate of the records still missing; null when unknown.</param>
+/// <param name="SecondsLeft">The estimated time left, at the rate so far; null until it is known.</param>
 public sealed record FillStatus(long Records, long Bytes, long? RecordsLeft, double? SecondsLeft);
 
 /// <summary>
@@ -186,7 +187,7 @@ public sealed record FillStatus(long Records, long Bytes, long? RecordsLeft, dou
 /// <param name="LastEnd">When the last pass ended; null if none has ended since the start of the process.</param>
 /// <param name="LastSeconds">How long the last pass took.</param>
 /// <param name="LastKeys">The keys that the last pass read, including deleted ones.</param>
-/// <param name="LastProblem">Why the last pass was not completed; null if no damage was found.</param>
+/// <param name="LastProblem">Why the last pass was not completed, such as damage; null if it was.</param>
 public sealed record ScrubStatus(
     double? Progress, DateTimeOffset? LastEnd, double? LastSeconds, long? LastKeys, string? LastProblem);
 
@@ -196,7 +197,7 @@ public sealed record ScrubStatus(
 /// <param name="Keys">The keys that were compared.</param>
 /// <param name="Different">Keys for which the replicas held different entries although they had caught up.</param>
 /// <param name="Repaired">How many of these are the same on all replicas again.</param>
-/// <param name="Found">The first of these keys.</param>
+/// <param name="Found">The first keys that were found to differ.</param>
 /// <param name="Problem">Why it could not be completed; null if it was, or is in progress.</param>
 public sealed record VerificationStatus(
     DateTimeOffset Began, DateTimeOffset? Ended, double Progress, long Keys, long Different, long Repaired,
@@ -221,9 +222,9 @@ public sealed record ProcessStatus(
 /// <param name="State">
 /// "self", "up", "suspected", "unreachable", "not a voter", or "joining": its new disk is being filled.
 /// </param>
-/// <param name="Lag">Changes that the node has stored and this one has not examined yet; null when unknown.</param>
+/// <param name="Lag">This node's changes not yet examined by the answering node; null if unknown.</param>
 /// <param name="CaughtUp">
-/// This node has examined everything that the node had stored one catch-up interval ago.
+/// Whether the answering node has examined everything that this node had stored one catch-up interval ago.
 /// </param>
 /// <param name="DiskFull">
 /// The node refuses values because its disk is nearly full or its quota is used up; null when unknown.
@@ -255,9 +256,7 @@ public sealed record NodeStatus(
     /// <summary>The host:port at which Orleans clients reach the node; null if the node has no silo.</summary>
     public string? Gateway { get; init; }
 
-    /// <summary>
-    /// The node's newest silo; null if it has had none, or the silo of the node that answers is not up.
-    /// </summary>
+    /// <summary>The node's newest silo; null if it has had none, or if the answering node's silo is not up.</summary>
     public SiloMembership? Membership { get; init; }
 }
 

@@ -7,8 +7,7 @@ public interface IClusterView
     ClusterStatus Status { get; }
 
     /// <summary>
-    /// Whether the node is ready, as <see cref="Status"/> would report. Must be cheap, because anyone may ask at any
-    /// time.
+    /// Whether the node is ready, as <see cref="Status"/> would report. Must be cheap, because any client may poll it.
     /// </summary>
     bool IsReady => Status.Ready;
 }

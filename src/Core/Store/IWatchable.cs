@@ -10,21 +10,21 @@ public interface IWatchable
 /// <summary>A request for a watch.</summary>
 /// <param name="Prefix">Only keys with this prefix; empty: all keys.</param>
 /// <param name="Token">The token of the last event received; null: only changes from now on.</param>
-/// <param name="Snapshot">Without a token: first deliver everything that exists.</param>
+/// <param name="Snapshot">Whether a watch without a token first delivers all existing keys.</param>
 /// <param name="Heartbeat">
-/// Silence after which Idle is sent, in milliseconds; null: as the node is configured.
+/// The idle time in milliseconds after which an Idle event is sent; null for the node's setting.
 /// </param>
 public sealed record WatchQuery(
     string Prefix, string? Token = null, bool Snapshot = false, int? Heartbeat = null)
 {
     /// <summary>
     /// Whether to deliver every revision that a key's history has kept, in order. <see cref="WatchKind.Gap"/> reports
-    /// the others.
+    /// missing revisions.
     /// </summary>
     public bool History { get; init; }
 
     /// <summary>
-    /// Whether to leave out a put whose value and content type are those that this watch delivered last for the key.
+    /// Whether to skip a put that repeats the value and content type that this watch last delivered for the key.
     /// </summary>
     public bool SkipRenewals { get; init; }
 

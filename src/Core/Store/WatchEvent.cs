@@ -11,10 +11,10 @@ public sealed record WatchEvent(
     WatchKind Kind, string Token, Key? Key = null, long Revision = 0, Value? Value = null,
     DateTimeOffset? ExpiresAt = null, string? Reason = null)
 {
-    /// <summary>In a watch of histories: the revision of the key before this one; 0: none is known.</summary>
+    /// <summary>In a history watch, the key's previous revision; 0 if none is known.</summary>
     public long Previous { get; init; }
 
-    /// <summary>In a watch of histories: when the change was made; null: not recorded.</summary>
+    /// <summary>In a history watch, when the change was made; null if that was not recorded.</summary>
     public DateTimeOffset? Time { get; init; }
 }
 
@@ -37,7 +37,7 @@ public enum WatchKind
     Clear = 4,
 
     /// <summary>
-    /// Something may have been missed: discard what you know. The whole state follows as puts, then Synced.
+    /// Events may have been missed, so discard your cached state. All existing keys follow as puts, then Synced.
     /// </summary>
     Resync = 5,
 
@@ -48,7 +48,7 @@ public enum WatchKind
     Idle = 7,
 
     /// <summary>
-    /// Only in a watch of histories: the key's history no longer has the revisions up to this one, so they cannot be
+    /// Only in a history watch: the key's history no longer has the revisions up to this one, so they cannot be
     /// delivered. If you received this revision before a resume, you have missed nothing.
     /// </summary>
     Gap = 8,

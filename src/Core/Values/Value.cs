@@ -44,7 +44,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
             : ContentType;
 
     /// <summary>A value of UTF-8 text with the media type <see cref="PlainText"/>.</summary>
-    /// <param name="paramName">The parameter of the caller that an exception names.</param>
+    /// <param name="paramName">The parameter name to report in an exception.</param>
     /// <exception cref="ArgumentNullException">The text is null.</exception>
     /// <exception cref="ArgumentException">
     /// The text is too long, or contains an unpaired surrogate, which UTF-8 cannot encode.
@@ -72,9 +72,9 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     /// The value serialized as JSON, as the typed calls of a client store it. A string becomes a JSON string, and a
     /// <see cref="Value"/> is returned unchanged.
     /// </summary>
-    /// <param name="options">The Json options of the client; null: the web defaults, which a client has too.</param>
+    /// <param name="options">The client's Json options; null for the web defaults, which clients also use.</param>
     /// <exception cref="ArgumentException">
-    /// The JSON is too long, the value is not valid Unicode, or its content would not come back from the JSON.
+    /// The JSON is too long, the value is not valid Unicode, or its content would be lost in serialization.
     /// </exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -88,7 +88,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     }
 
     /// <inheritdoc cref="FromJson{T}(T, JsonSerializerOptions?)"/>
-    /// <param name="type">How the value is written.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
     public static Value FromJson<T>(T value, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
@@ -106,7 +106,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     /// Reads the value as JSON, as the typed calls of a client do. Use it for the values that batches, transactions
     /// and queues return. Member names are matched without regard to case.
     /// </summary>
-    /// <param name="options">The Json options of the client; null: the web defaults, which a client has too.</param>
+    /// <param name="options">The client's Json options; null for the web defaults, which clients also use.</param>
     /// <exception cref="JsonException">The value is not JSON of this type.</exception>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
@@ -119,7 +119,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     }
 
     /// <inheritdoc cref="ToObject{T}(JsonSerializerOptions?)"/>
-    /// <param name="type">How the value is read.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
     public T? ToObject<T>(JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);

@@ -58,7 +58,7 @@ public static class OrleansKvProviders
         return client;
     }
 
-    /// <summary>Adds the grain storage that is used where a grain names none.</summary>
+    /// <summary>Adds the default grain storage provider.</summary>
     public static ISiloBuilder AddOrleansKvGrainStorageAsDefault(
         this ISiloBuilder silo, Action<OrleansKvStorageOptions>? configure = null) =>
         silo.AddOrleansKvGrainStorage(Default, configure);
@@ -102,7 +102,7 @@ public static class OrleansKvProviders
         }
     }
 
-    /// <summary>Adds the transactional state storage that is used where a grain names none.</summary>
+    /// <summary>Adds the default storage provider for transactional state.</summary>
     /// <inheritdoc cref="AddOrleansKvTransactionalStateStorage"/>
     public static ISiloBuilder AddOrleansKvTransactionalStateStorageAsDefault(
         this ISiloBuilder silo, Action<OrleansKvTransactionalStateOptions>? configure = null) =>

@@ -1,8 +1,8 @@
 namespace Orleans.Storage;
 
 /// <summary>
-/// Lists the grains of a type that have a state in an OrleansKv grain storage, without activating them. A silo has it
-/// as a keyed service under the name of each provider, and as a plain service for the default one.
+/// Lists the grains of a type that have state in an OrleansKv grain storage, without activating them. It is registered
+/// in the silo as a keyed service under each provider's name, and as a plain service for the default provider.
 /// </summary>
 /// <remarks>
 /// Grains are listed in key order. A listing is not a snapshot: a grain whose state exists throughout appears exactly
@@ -14,7 +14,7 @@ public interface IStoredGrains
     /// <summary>Lists one page of the grains that have any stored state.</summary>
     /// <param name="type">The grain type, such as "account" for the class AccountGrain.</param>
     /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
-    /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
+    /// <param name="limit">The maximum page size, 1 to 1,000.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="ArgumentException">
     /// The limit is out of range, or the cursor is from another listing.
@@ -29,7 +29,7 @@ public interface IStoredGrains
     /// <param name="type">The grain type, such as "account" for the class AccountGrain.</param>
     /// <param name="stateName">The state name in [PersistentState]; "state" for a Grain&lt;T&gt;.</param>
     /// <param name="cursor">The cursor of the previous page; null for the first page.</param>
-    /// <param name="limit">The most grains in the page, 1 to 1,000.</param>
+    /// <param name="limit">The maximum page size, 1 to 1,000.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="ArgumentException">
     /// The limit is out of range, or the cursor is from another listing.
