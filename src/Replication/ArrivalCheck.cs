@@ -4,14 +4,14 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication;
 
 /// <summary>
-/// Tells whether the peers reach a node that has just started. One that has moved to another address reaches them long
-/// before their DNS leads to it. If another node stopped meanwhile, the remaining one would have no majority.
+/// Checks whether the peers can reach a node that has just started. A node with a new address reaches its peers long
+/// before their DNS finds it. If another node stopped meanwhile, the remaining one would have no majority.
 /// </summary>
 public sealed class ArrivalCheck(ClusterContext cluster)
 {
     /// <summary>
-    /// Milliseconds after the start at which the wait ends in any case: twice the usual life of a DNS answer in
-    /// Kubernetes. A link that stays broken in one direction must not keep a node that serves out of service.
+    /// The longest wait after the start, in milliseconds: twice the usual DNS TTL in Kubernetes. A link that stays
+    /// broken in one direction must not keep a working node out of service.
     /// </summary>
     private const int LongestWait = 60_000;
 
@@ -21,7 +21,7 @@ public sealed class ArrivalCheck(ClusterContext cluster)
 
     /// <summary>
     /// Returns the voters that this node reaches, but that have not reached it yet. Voters that are down do not count,
-    /// so a cluster can start. Call it only while the node serves: once the set was empty, it stays so.
+    /// so a cluster can start. Call it only while the node serves: after one empty result, all later ones are empty.
     /// </summary>
     public NodeSet FindAwaited()
     {

@@ -6,8 +6,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication;
 
 /// <summary>
-/// What a node uses of its machine besides disk and clock: threads and transports. The host of a node implements it
-/// with sockets and TLS; the simulation has another implementation, and runs everything else of a node unchanged.
+/// The threads and transports that a node gets from its host. The real host uses sockets and TLS. The simulation
+/// substitutes its own implementation, and runs the rest of the node unchanged.
 /// </summary>
 internal interface INodeEnvironment
 {
@@ -20,10 +20,10 @@ internal interface INodeEnvironment
     /// <summary>Keeps a clock reading across restarts; null if the node saves nothing outside its store.</summary>
     IClockMemory? ClockMemory => null;
 
-    /// <summary>Whether the node was busy since the last call, and had little processor time to spare.</summary>
+    /// <summary>Whether the node has been short of CPU since the last call.</summary>
     bool SampleSaturation() => false;
 
-    /// <summary>Creates the thread of the writer of a replica.</summary>
+    /// <summary>Creates the replica's writer thread.</summary>
     IWriterThread Thread(string name);
 
     /// <summary>Runs the work on a thread of its own, where it may wait for the disk.</summary>

@@ -71,7 +71,7 @@ public sealed class ReplicaHost : IAsyncDisposable
             ReportFailure = Loops.Report,
         };
         Cluster.Steps.Restore(machine.ClockMemory?.Load());
-        // A folder that may not vote can be another node's, and must stay as it is.
+        // A folder that must not vote may belong to another node, so do not write to it.
         _clockSaver = noVote is null && machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
         Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes))
         {
@@ -131,22 +131,22 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     public IPeerMessages Messages => Operations.Messages;
 
-    /// <summary>The cluster whose store this is (rule R34); null until it is formed.</summary>
+    /// <summary>The id of the cluster that this store belongs to (rule R34); null until it is formed.</summary>
     public Guid? ClusterId => _voters.Configuration?.ClusterId;
 
     /// <summary>
-    /// Whether this node serves reads and writes: it has a vote, and so do enough reachable nodes for a majority. While
-    /// it is stopping or its disk hangs, clients are to use other nodes.
+    /// Whether this node serves reads and writes: it has a vote, and reaches a majority of the voters. False while it
+    /// is stopping or its disk hangs, so that clients use other nodes.
     /// </summary>
     public bool IsReady => _health.IsReady;
 
-    /// <summary>Why this disk has no vote; null while it has one, or has not met the others yet.</summary>
+    /// <summary>Why this disk has no vote; null if it has one, or has not met its peers yet.</summary>
     public string? NoVoteReason => _voters.NoVoteReason;
 
     /// <summary>The cluster's status as this replica knows it, without the state of the Orleans silo.</summary>
     public ClusterStatus Status => _health.Status;
 
-    /// <summary>The voters, and how far a change of them has come.</summary>
+    /// <summary>The voters, and the progress of a change of voters.</summary>
     public VoterStatus Voters => _background.Driver.Status;
 
     /// <summary>The old and the new voters; before a cluster is known, the nodes of the cluster file. Cheap.</summary>
@@ -177,7 +177,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <inheritdoc cref="PeerLink.HasLeft"/>
     public bool HasLeft(NodeId peer) => _links.Find(peer) is { HasLeft: true };
 
-    /// <summary>Measures the node from now on. Without this call nothing is measured.</summary>
+    /// <summary>Starts recording the node's metrics. Without this call, none are recorded.</summary>
     /// <param name="view">The status that the node reports.</param>
     public void AddMetrics(IMeterFactory meters, IClusterView view)
     {
@@ -226,24 +226,24 @@ public sealed class ReplicaHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Begins to add, remove or replace voters (rules R71 to R78). The voters end the change by themselves, and
-    /// <see cref="Voters"/> shows how far it is. It is harmless to ask again.
+    /// Begins to add, remove or replace voters (rules R71 to R78). The voters complete the change by themselves, and
+    /// <see cref="Voters"/> shows its progress. Repeating the request is harmless.
     /// </summary>
     /// <param name="patience">How long to keep retrying after a temporary refusal.</param>
     public Task<VoterChangeResult> ChangeVotersAsync(VoterChange change, TimeSpan patience = default) =>
         _changes.RunAsync(change, patience, _stop.Token);
 
-    /// <summary>Gives up the change that is in progress, if any is: the voters are those from before it.</summary>
+    /// <summary>Cancels the change in progress, if any, which restores the previous voters.</summary>
     /// <inheritdoc cref="ChangeVotersAsync" path="/param[@name='patience']"/>
     public Task<VoterChangeResult> CancelChangeAsync(TimeSpan patience = default) =>
         _changes.RunAsync(null, patience, _stop.Token);
 
-    /// <summary>Begins to replace the disk of a node by the empty one that it was started with.</summary>
+    /// <summary>Begins to replace a node's lost disk with the empty one on which the node now runs.</summary>
     /// <returns>The reason for a refusal; null if the replacement has begun.</returns>
     public async Task<string?> ReplaceAsync(NodeId node, TimeSpan patience = default) =>
         (await ChangeVotersAsync(new(Replace: NodeSet.Of(node)), patience)).Refusal;
 
-    /// <summary>Begins to compare all replicas (rules R53 to R55); <see cref="Status"/> shows how far it is.</summary>
+    /// <summary>Begins to compare all replicas (rules R53 to R55); <see cref="Status"/> shows the progress.</summary>
     /// <returns>The reason for a refusal; null if a comparison is now in progress.</returns>
     public string? Verify(long bytesPerSecond) => _background.Verifier.Begin(bytesPerSecond);
 

@@ -14,7 +14,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>Everything that a replica does without being asked: one loop each, from its start until it stops.</summary>
+/// <summary>Runs a replica's background jobs, each in its own loop, until the node stops.</summary>
 internal sealed class BackgroundWork
 {
     /// <summary>Milliseconds between two ticks.</summary>
@@ -151,7 +151,7 @@ internal sealed class BackgroundWork
         }
     }
 
-    /// <summary>The loops that wait for reads of the disk, and therefore stay off the threads of requests.</summary>
+    /// <summary>Runs the loops that block on disk reads, which must stay off the request threads.</summary>
     private Task RunDiskLoopsAsync() => Task.WhenAll(
         _rows.RunAsync(Loops, _stop),
         LoopAsync("expiring keys", _expirer.RunAsync),
@@ -187,7 +187,7 @@ internal sealed class BackgroundWork
     }
 
     /// <summary>
-    /// Does the chores of every second, such as measuring the store and logging slow commits and wrong clocks. It also
+    /// Runs the once-per-second chores, such as measuring the store and logging slow commits and wrong clocks. Also
     /// stores the peers' change numbers if no other commit has done so (rule R39).
     /// </summary>
     private async Task TickAsync()
@@ -223,7 +223,7 @@ internal sealed class BackgroundWork
         }
     }
 
-    /// <summary>Ends the watches of a stalled node. The other chores may be stuck on a disk that hangs.</summary>
+    /// <summary>Ends the watches of a stalled node. A separate loop, since a hung disk may block the others.</summary>
     private async Task CheckWatchesAsync()
     {
         while (!_stop.IsCancellationRequested)
@@ -241,7 +241,7 @@ internal sealed class BackgroundWork
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The folder cannot be listed at the moment; the last size stays.
+            // The folder cannot be listed right now; keep the last size.
         }
     }
 }

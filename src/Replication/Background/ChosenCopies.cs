@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Background;
 
 /// <summary>
 /// Finds out which of the entries that catch-up has fetched from one peer are chosen (rule R147). Erasing rows raises
-/// the ballot below which this replica refuses missed entries, so without this proof each would need a repair.
+/// the ballot below which this replica rejects entries. A chosen entry may bypass that floor; others need a repair.
 /// </summary>
 /// <param name="source">The peer from which the entries are fetched.</param>
 internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterContext cluster)
@@ -15,7 +15,7 @@ internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterC
     /// Asks the other peers whether they hold the same fetched values. Only values that this replica may refuse are
     /// checked: those with a ballot below its promise for absent keys.
     /// </summary>
-    /// <param name="configuration">The configuration epoch in which the source has sent them.</param>
+    /// <param name="configuration">The configuration epoch in which the source sent the copies.</param>
     /// <returns>The keys whose copies a majority holds under the same ballot (rule R20).</returns>
     public async Task<HashSet<Key>> ProveAsync(List<Request.Accept> copies, long configuration)
     {
@@ -37,7 +37,7 @@ internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterC
             .Select(async link => (link.Node, Reply: await link.AskBallotsAsync(keys, quorum)))
             .ToList();
         var holders = low.ConvertAll(_ => NodeSet.Of(source));
-        // A slow peer is awaited only while the others prove too little.
+        // Wait for a slow peer only while some copy still lacks a majority.
         while (asking.Count > 0 && !holders.TrueForAll(quorum.IsMet))
         {
             var answered = await Task.WhenAny(asking);

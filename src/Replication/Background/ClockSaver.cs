@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>Saves a recent reading of the store's time for the next start of this node (rule R149).</summary>
 internal sealed class ClockSaver(ClusterContext cluster, IClockMemory memory)
 {
-    /// <summary>Milliseconds between two readings. After a reboot, retries count as up to that much older.</summary>
+    /// <summary>Milliseconds between saves. After a reboot, retries seem older by up to this much.</summary>
     private const int Pause = 2000;
 
     /// <summary>

@@ -11,23 +11,23 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Decides the interrupted changes of <see cref="ControlKeys"/>, so that none takes effect when its node returns much
-/// later (rule R164), and installs a clear whose target is chosen (rule R166). It sends nothing while this replica's
-/// rows stay the same.
+/// Decides interrupted changes of <see cref="ControlKeys"/>, so that none takes effect when its node returns much later
+/// (rule R164). Also completes a clear whose new epoch is chosen but not installed (rule R166). Sends nothing while
+/// this replica's rows stay the same.
 /// </summary>
 internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, Replica replica, ChangeGate gate)
 {
-    /// <summary>The longest pause between two looks at the rows, in milliseconds.</summary>
+    /// <summary>The longest pause between two checks of the rows, in milliseconds.</summary>
     private const int LongestPause = 1000;
 
     /// <summary>The configuration for which <see cref="_keys"/> was built.</summary>
     private ClusterConfiguration? _configuration;
     private WatchedKey[] _keys = [];
 
-    /// <summary>The highest target of a clear that this node knows to be chosen.</summary>
+    /// <summary>The highest clear epoch that this node knows to be chosen, whether installed or not.</summary>
     private long _clearTarget;
 
-    /// <summary>Closes the gate if the last process left a clear unfinished. Called before the node serves.</summary>
+    /// <summary>Blocks changes if the last process left a clear unfinished. Called before the node serves.</summary>
     public void CheckForInterruptedClear() => gate.AwaitsClear =
         replica.Store.Loss is null
         && ClearTarget.Of(replica.TryReadLocal(ControlKeys.ClearTarget)?.Value) > cluster.Terms.Epoch;
@@ -90,7 +90,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
                 return row.Entry;
             }
 
-            // The change is most likely still in flight. Its proposer has until the next look to finish it.
+            // The change is most likely still in flight. Its proposer has until the next check to finish it.
             if (!watched.WasOpen)
             {
                 watched.WasOpen = true;
@@ -127,7 +127,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         /// <summary>Whether the key must be proposed once, whatever its row shows.</summary>
         public bool MayLackEvidence { get; set; }
 
-        /// <summary>Whether the last look found a promise or an entry that was not known to be decided.</summary>
+        /// <summary>Whether the last check found a promise or an entry that was not known to be decided.</summary>
         public bool WasOpen { get; set; }
 
         /// <summary>A ballot at or above which an entry is known to be chosen.</summary>

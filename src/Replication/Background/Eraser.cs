@@ -5,9 +5,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Decides which tombstones and bare promises are erased, and when (rules R28 and R29). Two cursors follow the changes
-/// of this replica. The first is a grace period behind, and takes the keys for which this node is responsible. The
-/// second is another grace period behind the first, and takes whatever the other voters have left.
+/// Decides when to erase tombstones and bare promises, which are rows without an entry (rules R28 and R29). Two cursors
+/// follow this replica's changes. The first lags by a grace period and takes the keys for which this node is
+/// responsible. The second lags by another grace period and takes whatever the other voters have left.
 /// </summary>
 internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, ClusterContext cluster)
 {
@@ -20,10 +20,10 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     /// </summary>
     private const int PageBytes = 8 * Limits.ValueBytes;
 
-    /// <summary>Rows that are examined for one page. Most have values, or belong to other voters.</summary>
+    /// <summary>The most rows examined to fill one page. Most have values, or belong to other voters.</summary>
     private const int MaxExamined = 5 * Page;
 
-    /// <summary>Tombstones that are brought to the other voters at the same time. Each may need a proposal.</summary>
+    /// <summary>The most tombstones sent to the other voters in parallel. Each may need a proposal.</summary>
     private const int ParallelSpreads = 256;
 
     private readonly ChangeCursor _own = new(store);
@@ -45,8 +45,8 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private readonly Queue<(List<ChangedKey> Rows, Deadline Due)> _postponed = new();
 
     /// <summary>
-    /// This replica's change number that the other voters must catch up to before erasing resumes after an outage; 0:
-    /// none.
+    /// The change number of this replica that the other voters must catch up to before erasing resumes after an outage;
+    /// 0 for none.
     /// </summary>
     private long _awaited;
 
@@ -56,7 +56,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     /// </summary>
     public Func<bool> IsCatchingUp { get; init; } = () => false;
 
-    /// <summary>The changes that are older than the grace period and were not examined yet. Any thread.</summary>
+    /// <summary>The number of changes past the grace period that are not examined yet. Thread-safe.</summary>
     public long Backlog => Math.Max(0, _stored.Aged - _own.Position);
 
     /// <summary>Erases the next pages of rows that are old enough.</summary>
@@ -111,7 +111,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private Register? Erasable(ChangedKey aged)
     {
         if (store.IsKnownToHaveValue(aged.Key) || store.ReadOnce(aged.Key) is not { } row) return null;
-        // The key has changed since its change was read. A tombstone would be young, and retries still need its ids.
+        // The key was written again. Even if it is a tombstone now, retries still need its operation ids.
         if (row.Accepted != aged.Accepted) return null;
         if (row.Entry is not { } entry) return row;
         return entry.IsVacant && entry.Epoch == ClearEpochs.Of(aged.Key, cluster.Terms.Epoch) ? row : null;

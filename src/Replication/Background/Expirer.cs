@@ -9,9 +9,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Deletes expired keys in the background, through consensus (rule R25), releases abandoned transaction locks (rule
-/// R100), and trims histories (rule R134). Every node knows the keys that are due next, from its commits and from an
-/// <see cref="ExpiryWalk"/>, and acts on each when <see cref="ExpiryTurns"/> says so.
+/// Deletes expired keys in the background, through consensus (rule R25), releases abandoned transaction locks
+/// (rule R100), and trims histories (rule R134). Every node knows the keys that are due next, from its commits and from
+/// an <see cref="ExpiryWalk"/>, and acts on each in its turn (<see cref="ExpiryTurns"/>).
 /// </summary>
 internal sealed class Expirer
 {
@@ -21,7 +21,7 @@ internal sealed class Expirer
     /// </summary>
     private const int MaxKeys = 50_000;
 
-    /// <summary>The pause between two steps while keys are due soon; all pauses are in milliseconds.</summary>
+    /// <summary>Milliseconds between two steps while keys are due soon.</summary>
     private const int Pause = 100;
 
     /// <summary>
@@ -55,17 +55,17 @@ internal sealed class Expirer
     /// <summary>The keys that are being deleted, unlocked or trimmed; at most <see cref="Parallel"/>.</summary>
     private readonly Dictionary<Key, Task> _running = [];
 
-    /// <summary>Those of the running tasks that the last step has begun.</summary>
+    /// <summary>The tasks in <see cref="_running"/> that the last step started.</summary>
     private readonly List<Task> _begun = [];
     private readonly ConcurrentQueue<(Key Key, long At)> _announced = new();
 
     /// <summary>
-    /// The locked keys, each with the time from which its lock counts as abandoned. Nearly all are released long
-    /// before, and are never queued or read. Lock the dictionary to access it.
+    /// The locked keys, each with the time from which its lock counts as abandoned. Nearly all locks are released much
+    /// earlier, so their keys are never queued or read. Lock the dictionary to access it.
     /// </summary>
     private readonly Dictionary<Key, long> _locked = [];
 
-    /// <summary>Some of the locks that this node has failed to end.</summary>
+    /// <summary>A bounded sample of the transaction locks that this node has failed to release.</summary>
     private readonly ConcurrentDictionary<Key, KeyLock> _stuck = new();
 
     /// <summary>The version of the history policies at the last walk, and when it was first seen here.</summary>
@@ -85,9 +85,7 @@ internal sealed class Expirer
         _turns = new(cluster, () => Yielding());
     }
 
-    /// <summary>
-    /// Whether this replica may lack recent changes, so that its rows may show expiries that are gone.
-    /// </summary>
+    /// <summary>Whether this replica may lack recent changes, so that its expiry times may be stale.</summary>
     public Func<bool> IsBehind { get; init; } = () => false;
 
     /// <summary>The nodes that own no keys at present.</summary>
@@ -159,8 +157,8 @@ internal sealed class Expirer
     }
 
     /// <summary>
-    /// Advances the walk, and begins to delete the keys that are due. It waits for no delete: on a busy node one is
-    /// always running, and the walk would starve.
+    /// Advances the walk and starts deleting the keys that are due. Does not wait for the deletes: a busy node always
+    /// has one running, and the walk would starve.
     /// </summary>
     private void Step()
     {
@@ -185,8 +183,8 @@ internal sealed class Expirer
     }
 
     /// <summary>
-    /// Waits for the next step. With a backlog, that is as soon as the keys of this one are done. A key that is stuck
-    /// delays the others by one pause at most.
+    /// Waits until the next step is due: with a backlog, as soon as this step's keys are done. A stuck key delays the
+    /// others by one pause at most.
     /// </summary>
     private Task PauseAsync(CancellationToken cancellation)
     {
@@ -194,7 +192,7 @@ internal sealed class Expirer
         var isDueSoon = Math.Min(_expiries.EarliestDue, _expiries.Horizon) <= Now + (2 * IdlePause);
         var pause = _cluster.Clock.PauseAsync(isWalking ? WalkPause : isDueSoon ? Pause : IdlePause, cancellation);
         if (_running.Count < Parallel || _begun.Count == 0) return pause;
-        // Without the short pause, deletes that fail immediately would keep this thread.
+        // Without the short pause, deletes that fail immediately would monopolize this thread.
         return Task.WhenAny(pause, Task.WhenAll([.. _begun, _cluster.Clock.PauseAsync(1, cancellation)]));
     }
 
@@ -250,7 +248,7 @@ internal sealed class Expirer
         var turn = _turns.TurnOf(key, at, now);
         if (RetryLogPage.IsSegment(key) && at > _cluster.RetryLog.ExpiryTime) turn = Math.Max(turn, now + SegmentPause);
         if (turn <= now) return entry;
-        // Not through the announcements, where this time could replace that of a later commit.
+        // Set it directly: sent through the queue of announcements, this time could overwrite a later commit's.
         _expiries.Set(key, turn);
         return null;
     }
@@ -262,10 +260,10 @@ internal sealed class Expirer
     private long NeedsActionAt(Key key, EntryHint? entry, long now) => entry switch
     {
         null => 0,
-        // The expiry of this key is meant for older releases. Here it could remove a target that is not installed yet.
+        // Only older releases expire this key. Expiring it here could lose a clear that is not installed yet.
         _ when key == ControlKeys.ClearTarget => 0,
-        // A lock from the future gets a fixed time in the past. If it were due "now" at every check, a node that waits
-        // for its turn would never act.
+        // A lock with a future timestamp gets a fixed due time in the past. If it were due "now" at every check, a node
+        // that waits for its turn would never act.
         { Lock: { } held } when FutureTimes.IsAhead(held.ArrivedAt, now) => 1,
         { Lock: { } held } => Math.Min(held.ArrivedAt + _cluster.Timing.Suspicion, now),
         _ => DueAt(key, entry),
@@ -296,8 +294,8 @@ internal sealed class Expirer
     private async Task ExpireAsync(Key key, EntryHint overdue)
     {
         _turns.NoteLateness(key, Now - overdue.ExpiresAt);
-        // A replica that is behind holds many values that were renewed or deleted since. A read finds that out without
-        // the prepare and the write of a failed delete. The replicas that have the later entry take care of it.
+        // A lagging replica holds many values that were since renewed or deleted. A read detects that without the
+        // prepare and the write of a failed delete. The replicas that have the newer entry will expire it.
         if (IsBehind()
             && await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline) is { Entry: { } chosen }
             && overdue.Revision.IsBelow(chosen.Revision))
@@ -324,9 +322,9 @@ internal sealed class Expirer
     /// </summary>
     private async Task EndLockAsync(Key key, KeyLock held)
     {
-        // A large transaction may need all its time, and nothing waits for this key.
+        // A large transaction may need its full timeout, and no request is waiting for this key.
         var isOverdue = Math.Abs(Now - held.ArrivedAt) >= _cluster.Timing.Operation;
-        // An exhausted disk would refuse the release, and each try would take more of what is left.
+        // An exhausted disk would reject the release, and each attempt would use up more space.
         if (_replica.Store.Room < DiskRoom.Exhausted && await _store.EndLockAsync(key, held, isOverdue))
             _stuck.TryRemove(key, out _);
         else if (isOverdue && _stuck.Count < Parallel) _stuck[key] = held;

@@ -19,7 +19,7 @@ internal sealed class ExpiryQueue(int smallestBound)
     private readonly PriorityQueue<Key, long> _next = new();
     private long _rows;
 
-    /// <summary>All keys that are due before this time are here; MaxValue: all keys are.</summary>
+    /// <summary>The queue holds every key that is due before this time; MaxValue if none was dropped.</summary>
     public long Horizon { get; private set; } = long.MaxValue;
 
     public int Count => _dueAt.Count;

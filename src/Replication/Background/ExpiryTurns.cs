@@ -24,14 +24,14 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     /// <summary>Milliseconds that a delete may lag behind its expiry before this node counts as overloaded.</summary>
     private const int MaxLateness = 1000;
 
-    /// <summary>When this node was last late with a key for which it comes first, on the monotonic clock.</summary>
+    /// <summary>When this node last fell behind on a key for which it has the first turn (monotonic clock).</summary>
     private long _lateAt = long.MinValue / 2;
 
     /// <summary>
     /// Computes when this node may act on a due key, after the nodes ahead of it have had their turns.
     /// </summary>
-    /// <param name="dueAt">When the key is due, by the time of the store.</param>
-    /// <param name="now">The time of the store.</param>
+    /// <param name="dueAt">When the key is due, by the store's time.</param>
+    /// <param name="now">The store's time.</param>
     /// <returns>The time from which this node acts.</returns>
     public long TurnOf(Key key, long dueAt, long now)
     {
@@ -46,8 +46,8 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     }
 
     /// <summary>
-    /// Marks this node as overloaded if it is late with a key for which it comes first. Called when a delete begins or
-    /// ends, with the milliseconds since the key's expiry. Thread-safe.
+    /// Marks this node as overloaded if it is late with a key for which it has the first turn. Called when a delete
+    /// begins or ends, with the milliseconds since the key's expiry. Thread-safe.
     /// </summary>
     public void NoteLateness(Key key, long lateness)
     {

@@ -5,9 +5,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
 
-/// <summary>
-/// Has the store check its files every two seconds, so that the node does not acknowledge writes into deleted ones.
-/// </summary>
+/// <summary>Checks the store's files every 2 s, so that writes to deleted files are not acknowledged.</summary>
 internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogger log)
 {
     private const int PauseMilliseconds = 2000;

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// How fast a new disk is filled. Only the last seconds count: the wait for the first page and the first, slow pages
-/// say nothing about the rest.
+/// Estimates how fast catch-up fills a new disk. Only the last few seconds count, because the slow start of a copy does
+/// not predict the rest.
 /// </summary>
 internal sealed class FillRate(TimeProvider time)
 {

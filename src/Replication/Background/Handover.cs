@@ -20,7 +20,7 @@ internal sealed class Handover(
     /// <summary>The most repairs that run in parallel. Each may carry 1 MiB.</summary>
     private const int Parallel = 16;
 
-    /// <summary>How often a page of differing keys is tried before the handover starts over.</summary>
+    /// <summary>How many times a page of differing keys is tried before the handover starts over.</summary>
     private const int TriesOfPage = 3;
 
     private const string RepairFailed = "a key could not be written to a majority of both the old and the new voters";
@@ -37,19 +37,19 @@ internal sealed class Handover(
     /// <summary>Whether a <see cref="CensusComparison"/> has failed, so that ranges must be compared.</summary>
     private bool _needsRanges;
 
-    /// <summary>The pages of keys that are left after censuses have proven all others; null until then.</summary>
+    /// <summary>Pages of the keys that the census comparison could not prove; null until it has run.</summary>
     private Queue<Key[]>? _unproven;
 
     /// <summary>The replicas whose censuses matched: a majority of both sets, which has stored the seal.</summary>
     private List<IReplicaLink> _sealedReplicas = [];
 
-    /// <summary>How often the first page of <see cref="_unproven"/> has failed.</summary>
+    /// <summary>How many times the first page of <see cref="_unproven"/> has failed.</summary>
     private int _failuresOfPage;
 
-    /// <summary>Rows of each replica in one page. The simulation uses fewer.</summary>
+    /// <summary>Rows that each replica returns per page. The simulation uses fewer.</summary>
     public int PageRows { get; init; } = Limits.PageKeys;
 
-    /// <summary>The number of keys that are done.</summary>
+    /// <summary>The number of keys handed over so far.</summary>
     public long Proven => Volatile.Read(ref _proven);
 
     public bool IsDone { get; private set; }
@@ -122,8 +122,8 @@ internal sealed class Handover(
             {
                 if (++_failuresOfPage < TriesOfPage) return RepairFailed;
 
-                // Start over instead of insisting: a key that is contended, or that full disks refuse, may be proven
-                // by the next comparison without a write.
+                // Start over instead of retrying: the next comparison may prove a key without a write, which helps if
+                // the key is contended or full disks reject it.
                 _unproven = null;
                 Volatile.Write(ref _proven, 0);
                 return RepairFailed;

@@ -8,8 +8,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Raises the feature level of this node's disk (rules R59 and R146), and reports the voters whose releases are in the
-/// way. Each node decides for itself.
+/// Raises the feature level of this node's disk (rules R59 and R146), and reports the voters whose releases are too old
+/// for that. Each node decides for itself.
 /// </summary>
 internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voters voters, ILogger log)
 {

@@ -9,22 +9,20 @@ namespace OrleansKv.Replication.Background;
 /// range, then the entries of ranges that differ, and rechecks those entries to rule out temporary differences.
 /// </summary>
 /// <param name="repair">Proposes the entry of a key again, without the promises of the disputed replicas.</param>
-/// <param name="expected">The number of keys of this replica, for the progress.</param>
+/// <param name="expected">This replica's key count, used to estimate progress.</param>
 internal sealed class ReplicaComparison(
     ClusterContext cluster, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair, long expected)
 {
-    /// <summary>
-    /// The most differing keys to repair. More than that mean that a replica has lost part of its disk.
-    /// </summary>
+    /// <summary>The most differing keys to repair. More suggest that a replica has lost part of its disk.</summary>
     internal const int MaxDifferent = 1000;
 
-    /// <summary>The number of undecided keys at which the comparison stops to settle them. It bounds memory.</summary>
+    /// <summary>The number of undecided keys at which the walk pauses to recheck them. Bounds memory use.</summary>
     private const int MaxOpen = 1000;
 
     /// <summary>Keys in one request.</summary>
     private const int Page = 100;
 
-    /// <summary>Differences that are reported with their keys.</summary>
+    /// <summary>The most differences that are reported with their keys.</summary>
     private const int MaxReported = 20;
 
     /// <summary>
@@ -144,9 +142,7 @@ internal sealed class ReplicaComparison(
         }
     }
 
-    /// <summary>
-    /// Compares the undecided keys again, with pauses for catch-up, until all are settled or progress stops.
-    /// </summary>
+    /// <summary>Rechecks the undecided keys, pausing for catch-up, until all match or progress stops.</summary>
     private async Task SettleAsync(CancellationToken cancellation)
     {
         for (var end = cluster.Clock.Now + SettleTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
@@ -165,7 +161,7 @@ internal sealed class ReplicaComparison(
     }
 
     /// <summary>Reads the keys at all voters once, and reports and repairs proven differences.</summary>
-    /// <returns>The keys that are not settled.</returns>
+    /// <returns>The keys that do not match yet.</returns>
     private async Task<List<KeyComparison>> CompareOnceAsync(KeyComparison[] keys, CancellationToken cancellation)
     {
         var request = new PeerRequest.Copies([.. keys.Select(key => key.Key)]);
@@ -203,7 +199,7 @@ internal sealed class ReplicaComparison(
                 + " replaced");
     }
 
-    /// <summary>Pauses so that a replica reads no more than the rate.</summary>
+    /// <summary>Pauses so that each replica's reads stay within <see cref="Rate"/>.</summary>
     private async Task PaceAsync(long bytes, CancellationToken cancellation)
     {
         _owed += bytes * 1000.0 / Rate;

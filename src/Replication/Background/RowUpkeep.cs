@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext cluster, ILogger log)
 {
-    /// <summary>Milliseconds between two pages of a job that something is waiting for.</summary>
+    /// <summary>Milliseconds between two pages of a job that blocks other work.</summary>
     private const int ShortPause = 1;
 
     /// <summary>Milliseconds between two pages for which every row is read from the disk.</summary>
@@ -48,7 +48,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     private async Task<int> EraseClearedAsync()
     {
         if (!await _cleared.WalkAsync()) return IdlePause;
-        // The share terms of the peers wait for this pass (rule R58). Once the keys are counted, it reads few rows.
+        // Peers cannot prepare their shares until this pass ends (rule R58). It reads few rows once keys are counted.
         return _cleared.IsErasing || replica.Store.Keys is not null ? ShortPause : ReadingPause;
     }
 

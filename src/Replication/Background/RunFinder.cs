@@ -30,8 +30,8 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     private readonly QuorumScan _scan = new(cluster);
 
     /// <param name="isExpiring">
-    /// Whether many keys expire now. The nodes delete them out of order, so runs are short until all are gone, and
-    /// looking for them would take a quarter of the time.
+    /// Whether many keys are expiring. The nodes delete them out of order, so runs stay short until all are gone, and
+    /// searching for runs would take 25% of the time.
     /// </param>
     public async Task RunAsync(Func<bool> isExpiring, CancellationToken cancellation)
     {

@@ -15,7 +15,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
     /// <summary>The time from the beginning of one pass to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
-    /// <summary>The delay before the first scrub, which keeps it clear of the work of starting.</summary>
+    /// <summary>The delay before the first scrub, so that it does not compete with startup.</summary>
     internal static readonly TimeSpan FirstPause = TimeSpan.FromMinutes(10);
 
     /// <summary>The delay after an incomplete scrub, and the minimum between any two.</summary>

@@ -14,14 +14,12 @@ namespace OrleansKv.Replication.Background;
 internal sealed class SharePreparer(
     ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
 {
-    /// <summary>
-    /// How many catch-up intervals to wait for the copy from a peer before going on without that peer.
-    /// </summary>
+    /// <summary>How many catch-up intervals to wait for the copy from a peer before skipping that peer.</summary>
     private const int MaxWait = 10;
 
     /// <summary>
-    /// Milliseconds between checks of whether a copy is done, and the minimum between checks of a term that may be
-    /// outranked.
+    /// Milliseconds between polls of a running copy, and the minimum between checks of whether a higher ballot has
+    /// superseded the term.
     /// </summary>
     private const int ShortPause = 10;
 
@@ -32,8 +30,8 @@ internal sealed class SharePreparer(
     private readonly WakeablePause _pause = new(cluster.Time);
 
     /// <summary>
-    /// The prepare of the last attempt, if that failed without being rejected. It is reused, because each new ballot
-    /// would invalidate the terms that individual keys hold.
+    /// The last prepare, if it failed without being rejected. It is reused, because each new ballot would invalidate
+    /// the terms that individual keys hold.
     /// </summary>
     private volatile Request.PrepareShare? _unfinished;
 
@@ -48,7 +46,7 @@ internal sealed class SharePreparer(
             }
             if (cluster.Replicas.Slow.Contains(cluster.Self))
             {
-                // Others own its keys meanwhile. A new share term ends their terms, so it waits for the node's return.
+                // Other nodes own this slow node's keys. A new share term would end their terms, so wait for recovery.
                 cluster.Share = null;
                 _unfinished = null;
             }

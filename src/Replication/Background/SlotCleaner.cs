@@ -7,9 +7,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Empties idle transaction slots, the system keys that record commits, because their last record holds values that may
-/// have been deleted since. A node empties its own first. Any voter empties those of a node that is down or was
-/// removed.
+/// Empties idle transaction slots, the system keys that record commits, because a slot's last record may hold values
+/// that have since been deleted. A node empties its own slots first. Any voter empties those of a node that is down or
+/// was removed.
 /// </summary>
 internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
 {

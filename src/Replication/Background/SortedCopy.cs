@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 /// <remarks>
 /// Ingesting the peer's files would overwrite the promises and newer entries of a disk that already votes.
 /// </remarks>
-/// <param name="fetch">Fetches and repairs rows as catch-up usually does; returns false if one is left.</param>
+/// <param name="fetch">Fetches and repairs rows through ordinary catch-up; returns false if any row failed.</param>
 internal sealed class SortedCopy(
     IReplicaLink link, Replica replica, ClusterContext cluster, CatchUpPace pace,
     Func<IReadOnlyCollection<ChangedKey>, CancellationToken, Task<bool>> fetch)

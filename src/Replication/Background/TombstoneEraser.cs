@@ -7,8 +7,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Erases tombstones on all voters once every voter holds exactly them (rule R28). A majority is not enough: the last
-/// replica may hold an older value, which would come back.
+/// Erases a tombstone on all voters once every voter holds it under the same ballot (rule R28). A majority is not
+/// enough: the remaining replica may hold an older value, which would come back.
 /// </summary>
 internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance store)
 {
@@ -20,8 +20,8 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
         Rendezvous.Owner(key.Text, cluster.Replicas.Quorum.Members.ToArray()) == cluster.Self;
 
     /// <summary>
-    /// Whether the catch-up of the other voters has passed a change of this replica. A full one is not asked: it skips
-    /// values, so its position stays behind, and waiting for it would fill the other disks too.
+    /// Whether the other voters have caught up to the given change number of this replica. A voter with a full disk is
+    /// not asked: it skips values, so it stays behind, and waiting for it would fill the other disks too.
     /// </summary>
     public async Task<bool> HaveVotersExaminedAsync(long change)
     {
@@ -33,8 +33,8 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     }
 
     /// <summary>
-    /// Erases a page of tombstones and bare promises. Each request names the ballot that has aged, so a key that
-    /// changes meanwhile keeps its row (rule R27). A slow disk is awaited beyond the timeout of a round.
+    /// Erases a page of tombstones and bare promises. Each request names the row's old ballot, so a key that changes
+    /// meanwhile keeps its row (rule R27). Waits for a slow disk even beyond the round timeout.
     /// </summary>
     /// <returns>The tombstones that a voter lacks; null if a voter did not answer.</returns>
     public async Task<List<ChangedKey>?> EraseAsync(List<ChangedKey> page)
@@ -73,8 +73,8 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     }
 
     /// <summary>
-    /// Sends a tombstone to the other voters, as their catch-up would fetch it (rule R31). Only if a promise refuses it
-    /// is it written again under a higher ballot (R32): that would not help a voter that has no room for it.
+    /// Copies a tombstone to the other voters, as catch-up would (rule R31). It is proposed again under a higher ballot
+    /// only if a promise blocks it (R32), because a new ballot does not help a voter whose disk is full.
     /// </summary>
     /// <param name="row">This replica's row. Nothing is sent if it is null or a bare promise.</param>
     public async Task SpreadAsync(Key key, Register? row)

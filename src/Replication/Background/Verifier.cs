@@ -8,8 +8,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Compares all replicas about once a day at a bounded rate, and whenever an operator asks for it. In the background
-/// one node does this for all: that with the lowest name.
+/// Compares all replicas about once a day at a bounded rate, and whenever an operator asks for it. Only the node with
+/// the lowest name runs the daily comparison.
 /// </summary>
 /// <param name="rate">Bytes per second that each replica reads in the background; 0: only on demand.</param>
 /// <param name="isScrubbing">
@@ -44,7 +44,7 @@ internal sealed class Verifier(
     /// <summary>What the last completed comparison found wrong; null if it found nothing.</summary>
     public string? Alarm { get; private set; }
 
-    /// <summary>Begins a comparison. One that is in progress continues, at this rate if it was slower.</summary>
+    /// <summary>Starts a comparison. If one is already running, raises its rate to at least the given one.</summary>
     /// <returns>The reason for a refusal; null if a comparison is now in progress.</returns>
     public string? Begin(long bytesPerSecond)
     {
@@ -103,7 +103,7 @@ internal sealed class Verifier(
         }
         catch (OperationCanceledException)
         {
-            // The node stops.
+            // The node is stopping.
         }
         catch (Exception e)
         {

@@ -10,7 +10,7 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Ends a change of the voters, whichever node has begun it: completes a decision that was interrupted (rule R72), runs
+/// Drives a change of voters to its end, whichever node began it: completes an interrupted decision (rule R72), runs
 /// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
 /// </summary>
 internal sealed class VoterChangeDriver(
@@ -22,8 +22,8 @@ internal sealed class VoterChangeDriver(
     private ClusterConfiguration? _configuration;
 
     /// <summary>
-    /// When the new voters were first found without a majority; null while they have one. The last time that they had
-    /// one would not do, because a step of the handover may take minutes.
+    /// When this node first failed to reach a majority of the new voters; null while it reaches one. Timing from the
+    /// last success would be wrong, because one step of the handover may take minutes.
     /// </summary>
     private long? _noMajoritySince;
 
@@ -54,7 +54,7 @@ internal sealed class VoterChangeDriver(
         }
     }
 
-    /// <summary>How long absent nodes are waited for, in milliseconds: 10 s by default, enough for a restart.</summary>
+    /// <summary>Milliseconds to wait for absent nodes: 10 s by default, enough for a restart.</summary>
     private long Patience => 10L * cluster.Timing.Suspicion;
 
     /// <summary>

@@ -73,8 +73,8 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     }
 
     /// <summary>
-    /// Answers a request for the voters that the cluster already has. An absent node may have stored another change, so
-    /// there is nothing to do only once a majority has ruled that out (rule R167).
+    /// Handles a request that would leave the voters unchanged. An absent node may have stored another change, so
+    /// success is reported only once a majority has ruled that out (rule R167).
     /// </summary>
     private async Task<VoterChangeResult> ConfirmUnchangedAsync(ClusterConfiguration mine)
     {

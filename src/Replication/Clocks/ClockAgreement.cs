@@ -3,15 +3,15 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// Knows for how long the clocks have agreed or disagreed. That decides whether a change waits for another clock (rule
-/// R47), and whether a stored time that lies ahead may be lowered (rule R151). Thread-safe.
+/// Tracks how long the voters' clocks have agreed or disagreed. That decides whether a change waits for another clock
+/// (rule R47), and whether a stored time in the future may be lowered (rule R151). Thread-safe.
 /// </summary>
 internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, ReplicationTiming timing)
 {
-    /// <summary>Milliseconds for which changes wait for the clock of a voter that seems to be down.</summary>
+    /// <summary>The longest that changes wait for the clock of a voter that seems down, in milliseconds.</summary>
     private const long MeetingTime = 3000;
 
-    /// <summary>Milliseconds for which changes depend on the clock of a voter that seems to be up.</summary>
+    /// <summary>The longest that changes wait for the clock of a voter that seems up, in milliseconds.</summary>
     private const long LongestMeeting = 30_000;
 
     private readonly Lock _gate = new();
@@ -22,7 +22,7 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// <summary>When a voter was last found unreachable; at first, the start of this process.</summary>
     private long _unwatchedAt = time.Uptime;
 
-    /// <summary>Since when the known clocks disagree while another one is unknown; null if they do not.</summary>
+    /// <summary>When the known clocks began to disagree while another was unknown; otherwise null.</summary>
     private long? _disputedSince;
 
     /// <summary>
@@ -72,8 +72,8 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
         IsDisputed(median) && time.Uptime - NoteDispute(median) < MeetingTime;
 
     /// <summary>
-    /// Whether no change may use this reading: its clocks disagree, and another voter is about to settle that, or has
-    /// just done so.
+    /// Whether changes must not use this reading: its clocks disagree, and another voter's clock is about to break the
+    /// tie, or has just done so.
     /// </summary>
     public bool IsPremature(ClockReading median)
     {

@@ -43,7 +43,7 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
         else Log.ClockRight(log, self);
     }
 
-    /// <param name="milliseconds">By how much the time of the store was set; negative for a step back.</param>
+    /// <param name="milliseconds">The size of the jump in the store's time; negative if it jumped back.</param>
     public void ReportStep(long milliseconds) =>
         Log.TimeStepped(log, self, Seconds(milliseconds), milliseconds > 0 ? "forward" : "back");
 
@@ -70,7 +70,7 @@ internal sealed class ClockCheck(NodeId self, StoreTime time, ILogger log)
                 [.. off.Select(o => o.Node)], IsAlarm: false);
         var median = time.Median;
         if (offsets.Length < 2 || median.Latest - median.Earliest <= Tolerance) return null;
-        // Of two clocks alone, none is the median: nothing shows which one is wrong.
+        // With only two clocks there is no median, so nothing shows which one is wrong.
         var (fast, slow) = (offsets.MaxBy(o => o.Clock.Earliest), offsets.MinBy(o => o.Clock.Latest));
         return fast.Clock.Earliest - slow.Clock.Latest is > Tolerance and var apart
             ? Alarm($"the clock of {fast.Node} is {Seconds(apart)} s ahead of that of {slow.Node}", [fast, slow])

@@ -2,9 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Clocks;
 
-/// <summary>
-/// What is known of a clock that cannot be read here: bounds of the time that it shows, in Unix milliseconds.
-/// </summary>
+/// <summary>Lower and upper bounds on the current time of a remote clock, in Unix milliseconds.</summary>
 /// <param name="Earliest">The clock is past this time; 0 if nothing is known of it.</param>
 /// <param name="Latest">The clock is not past this time; MaxValue if nothing is known of it.</param>
 public readonly record struct ClockReading(long Earliest, long Latest)
@@ -19,8 +17,8 @@ public readonly record struct ClockReading(long Earliest, long Latest)
     public long MidpointOr(long own) => IsKnown ? Earliest + ((Latest - Earliest) / 2) : own;
 
     /// <summary>
-    /// The time that decides about expiry (rule R46): a majority of the clocks is past its lower bound, and a majority
-    /// is not past its upper one. So no single clock moves it.
+    /// Computes the time by which keys expire (rule R46). A majority of the clocks is past its lower bound, and a
+    /// majority is not past its upper bound, so no single clock can move it.
     /// </summary>
     /// <param name="clocks">One for each voter. They are sorted in place.</param>
     public static ClockReading Median(Span<ClockReading> clocks)

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// Counts how often the clock of any peer has moved against this machine's monotonic clock. Each time, the monotonic
-/// clock may be the one that is wrong, and with it all older measurements (rule R171). Thread-safe.
+/// Counts the shifts of any peer's clock relative to this machine's monotonic clock. After a shift, the monotonic clock
+/// may be the wrong one, which makes all older measurements suspect (rule R171). Thread-safe.
 /// </summary>
 internal sealed class ClockShifts
 {

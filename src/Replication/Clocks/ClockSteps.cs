@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// Notices when the time of the store is set, forward or back, by comparing it with the monotonic clock (rule R148).
-/// Two readings of that time cannot be compared if such a step lies between them. Thread-safe.
+/// Detects steps (jumps forward or back) in the store's time by comparing it with the monotonic clock (rule R148). Two
+/// readings of the store's time cannot be compared if a step lies between them. Thread-safe.
 /// </summary>
 internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
 {
@@ -15,8 +15,8 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     private readonly RecentLeads _recent = new();
 
     /// <summary>
-    /// The least and the most by which the store's time leads the monotonic clock, from all readings since the last
-    /// step. With only the last reading, many small steps would go unnoticed.
+    /// Lower and upper bounds on how far the store's time is ahead of the monotonic clock, from all readings since the
+    /// last step. With only the last reading, many small steps would go unnoticed.
     /// </summary>
     private double _leastLead = double.MinValue;
     private double _mostLead = double.MaxValue;
@@ -28,7 +28,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
     /// <summary>The reading that this node saved before it restarted; null if there is none.</summary>
     private SavedReading? _saved;
 
-    /// <summary>When this process first knew the time of the store.</summary>
+    /// <summary>When this process first knew the store's time.</summary>
     private long? _firstReadAt;
 
     /// <summary>Raised with the size of each step in milliseconds, which is negative for a step back.</summary>
@@ -61,7 +61,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
         _steppedAt = Monotonic - saved?.SinceStep;
     }
 
-    /// <returns>The reading for the next process; null while the time is not known.</returns>
+    /// <returns>The reading to save for the next start; null while the store's time is unknown.</returns>
     public SavedReading? ToSave()
     {
         var median = time.Median;
@@ -86,7 +86,7 @@ internal sealed class ClockSteps(StoreTime time, ReplicationTiming timing)
         lock (_gate) watched = now - _firstReadAt ?? 0;
         if (_saved is not { } saved || watched > milliseconds) return earliest;
 
-        // If only the process has restarted, the monotonic clock confirms the downtime, and no retry has to suffer.
+        // If only the process has restarted, the monotonic clock confirms the downtime, so retries are unaffected.
         var elapsed = now - saved.Uptime;
         var unexplained = Math.Abs(earliest - saved.Time - elapsed);
         if (elapsed >= 0 && unexplained <= ClockCheck.Tolerance + (elapsed / DriftPeriod)) return earliest;

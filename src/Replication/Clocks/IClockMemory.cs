@@ -12,6 +12,6 @@ internal interface IClockMemory
 
 /// <summary>What a process last knew of the store's time. All numbers are milliseconds.</summary>
 /// <param name="Time">The lower bound of the store's time.</param>
-/// <param name="Uptime">The monotonic clock of the machine at that time. It runs on until the machine reboots.</param>
-/// <param name="SinceStep">How long before that the time had last stepped; null: no step was seen.</param>
+/// <param name="Uptime">The monotonic clock of the machine at that time. Only a reboot resets it.</param>
+/// <param name="SinceStep">The time from the last clock jump to this reading; null if none was seen.</param>
 internal sealed record SavedReading(long Time, long Uptime, long? SinceStep);

@@ -5,9 +5,9 @@ namespace OrleansKv.Replication.Clocks;
 /// clock.
 /// </summary>
 /// <remarks>
-/// Orleans schedules the collection of idle activations by the time of day, and refuses a time before its last
-/// collection. After a clock was set back by more than the idle age, every activation failed with an
-/// <see cref="ArgumentException"/> until the clock had caught up.
+/// Orleans schedules the collection of idle activations by the time of day, and rejects a time before its last
+/// collection. If the wall clock were set back by more than the idle age, every activation would fail with an
+/// <see cref="ArgumentException"/> until the clock caught up.
 /// </remarks>
 public sealed class MonotonicTime(TimeProvider clock) : TimeProvider
 {

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// Notices that this process did not run for a while: it was stopped by a signal, or its container was paused. The
-/// changes that waited in its sockets may be as old, and their senders may have retried them elsewhere (rule R17).
+/// Detects that this process was paused, by a signal or with its container. Changes that waited in its sockets may be
+/// as old as the pause, and their senders may have retried them elsewhere (rule R17).
 /// </summary>
 public sealed class PauseDetector(TimeProvider time)
 {
@@ -26,7 +26,7 @@ public sealed class PauseDetector(TimeProvider time)
     public bool HasResumed => IsLate || (Volatile.Read(ref _resumed) is not 0 and var at
         && time.GetElapsedTime(at) < Aftermath);
 
-    /// <summary>How long a request that is read now may have waited for this process (rule R60).</summary>
+    /// <summary>How long a request that is read now may have waited while the process was paused (rule R60).</summary>
     public TimeSpan Stall
     {
         get

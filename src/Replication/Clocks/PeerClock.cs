@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// The clock of a peer, as measured by pings against the monotonic clock of this process. So a jump of this node's own
-/// time of day changes nothing that is known of the others (rule R46).
+/// A peer's clock, measured by pings against this process's monotonic clock. A jump of this node's own wall clock
+/// therefore does not affect what it knows about its peers' clocks (rule R46).
 /// </summary>
 /// <remarks>
 /// If a ping is sent at s, and its answer with the time t arrives at r, the peer's clock is between t - r and t - s
@@ -13,9 +13,9 @@ namespace OrleansKv.Replication.Clocks;
 internal sealed class PeerClock(TimeProvider time, ClockShifts shifts)
 {
     /// <summary>
-    /// The most milliseconds by which this machine's wall clock and monotonic clock may move apart. Beyond that, one
-    /// was set or stood still, as in a machine that slept: what was measured before is void until the next ping. The
-    /// same limit applies between the peer's clock and the monotonic one.
+    /// The most milliseconds by which this machine's wall clock and monotonic clock may move apart. More means that one
+    /// was set or stood still, as in a machine that slept, so the peer's clock is unknown until the next ping. The same
+    /// limit applies between the peer's clock and the monotonic one.
     /// </summary>
     private const long MaxShift = 250;
 
@@ -23,19 +23,19 @@ internal sealed class PeerClock(TimeProvider time, ClockShifts shifts)
     private volatile Measurement? _last;
 
     /// <summary>
-    /// The tightest bounds of the peer's lead since it last shifted; null before the first pong. They cross when a
-    /// clock runs at the wrong rate, which two successive measurements would not show.
+    /// The tightest bounds on how far the peer's clock is ahead, since its last shift; null before the first pong. They
+    /// cross when a clock runs at the wrong rate, which two successive measurements would not show.
     /// </summary>
     private (long Min, long Max)? _steadyLead;
 
-    /// <summary>The last measurement, advanced by the monotonic clock, however doubtful it is.</summary>
+    /// <summary>The last measurement, advanced by the monotonic clock, even if it may no longer be valid.</summary>
     public ClockReading Estimate => _last is { } last ? Advance(last) : ClockReading.Unknown;
 
     /// <summary>Reads the local clocks when a ping is sent, for <see cref="Measure"/>.</summary>
     public Sent Start() => new(Steady, OwnLead);
 
     /// <summary>Updates the bounds of the peer's clock from the answer to a ping.</summary>
-    /// <param name="unixTime">What the clock of the peer showed between the ping and now.</param>
+    /// <param name="unixTime">The peer's time in the pong, in Unix milliseconds.</param>
     public void Measure(Sent ping, long unixTime)
     {
         var (steady, lead) = (Steady, OwnLead);
@@ -52,8 +52,8 @@ internal sealed class PeerClock(TimeProvider time, ClockShifts shifts)
     {
         if (_last is not { } last) return ClockReading.Unknown;
 
-        // An absent peer's time runs on this machine's monotonic clock. Once another peer contradicts that clock, this
-        // machine must not outvote it by counting twice (rule R171).
+        // An absent peer's time is extrapolated with this machine's monotonic clock. Once another peer contradicts that
+        // clock, it must not count twice in the median and outvote that peer (rule R171).
         var isDoubtful = isAnswering ? HasShifted(last.OwnLead, OwnLead) : last.Shifts != shifts.Count;
         return isDoubtful ? ClockReading.Unknown : Advance(last);
     }

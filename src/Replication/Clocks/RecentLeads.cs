@@ -1,15 +1,15 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// How far the store's time has been ahead of the monotonic clock in the last minute or so. A clock that is slewed adds
-/// up to a step now and then, but moves little within the age of a retry (rule R148). Not thread-safe.
+/// How far the store's time has been ahead of the monotonic clock in the last minute or so. Slewing eventually adds up
+/// to a detected jump, but moves the clock little during one retry (rule R148). Not thread-safe.
 /// </summary>
 internal sealed class RecentLeads
 {
-    /// <summary>Milliseconds whose readings are merged, so that frequent readings need no more memory.</summary>
+    /// <summary>Readings within this many milliseconds are merged, to bound memory use.</summary>
     private const long PeriodLength = 500;
 
-    /// <summary>Enough for a minute. Few retries are older, and for those every step counts.</summary>
+    /// <summary>Enough for a minute. Few retries are older, and for those every clock jump counts.</summary>
     private const int MaxPeriods = 120;
 
     private readonly List<Period> _periods = [];

@@ -1,13 +1,13 @@
 namespace OrleansKv.Replication.Clocks;
 
-/// <summary>The timing of a node, in milliseconds.</summary>
+/// <summary>A node's timeouts and intervals, in milliseconds.</summary>
 /// <param name="Operation">
 /// Longest duration of one operation; 100 to 30,000. Default 2,500: a client gets an answer within 3 s.
 /// </param>
 /// <param name="Round">Longest wait for a majority in one round; 10 to 30,000. Default 1,000.</param>
 /// <param name="Ping">
-/// Pause between pings while requests are sent, 10 to 10,000. Default 200. An idle stream is pinged at half the
-/// suspicion, but every 10,000 at least: the peer aborts a stream on which no ping arrives for 30,000.
+/// Pause between pings while requests are being sent; 10 to 10,000. Default 200. An idle stream is pinged at half the
+/// suspicion time, but at least every 10 s: the peer aborts a stream after 30 s without a ping.
 /// </param>
 /// <param name="Suspicion">
 /// How long a peer may leave a request unanswered before it is suspected; at least three pings, at most 60,000. Default
@@ -16,7 +16,7 @@ namespace OrleansKv.Replication.Clocks;
 /// <param name="Hedge">
 /// How long a read waits for the first peer before it also asks the others; 1 to 10,000. Default 30.
 /// </param>
-/// <param name="CatchUp">Pause between two pulls of the changes of a peer; 10 to 60,000. Default 1,000.</param>
+/// <param name="CatchUp">Pause between two pulls of a peer's changes; 10 to 60,000. Default 1,000.</param>
 /// <param name="Grace">
 /// Age from which a tombstone may be erased, together with its operation ids; 1,000 to 86,400,000 (one day). Default
 /// 600,000 (ten minutes): longer than clients retry.

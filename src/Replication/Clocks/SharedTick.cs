@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// Lets the background loops of a node wake at the same moments. An idle node spends its processor time on waking
-/// threads, and ten loops that wake together cost little more than one.
+/// Aligns the wake-ups of a node's background loops. An idle node spends its CPU time on waking threads, and ten loops
+/// that wake together cost little more than one.
 /// </summary>
 public static class SharedTick
 {

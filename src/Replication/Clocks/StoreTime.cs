@@ -4,8 +4,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// The time of day by which keys expire: the median of the clocks of all voters (rule R46). Timers and timestamps are
-/// those of the machine.
+/// The store's time, by which keys expire: the median of all voters' wall clocks (rule R46). Timers and timestamps come
+/// from the local machine.
 /// </summary>
 public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeProvider
 {
@@ -44,7 +44,7 @@ public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeP
         machine.CreateTimer(callback, state, dueTime, period);
 }
 
-/// <summary>The clocks that give the time of the store.</summary>
+/// <summary>The clocks whose median is the store's time.</summary>
 public interface IVoterClocks
 {
     ImmutableArray<IVoterClock> Clocks { get; }

@@ -19,7 +19,7 @@ public abstract record FormationStep
     /// <summary>Store this configuration, and use it once it is on disk.</summary>
     public sealed record Adopt(ClusterConfiguration Configuration) : FormationStep;
 
-    /// <summary>This disk is not the one that the configuration has for this node: it has no vote (R36).</summary>
+    /// <summary>This disk has no vote, because the configuration does not list it for this node (rule R36).</summary>
     /// <param name="In">
     /// The configuration that denies the vote. Only a later one of the same cluster can grant it.
     /// </param>
@@ -36,8 +36,8 @@ public abstract record FormationStep
 }
 
 /// <summary>
-/// How a cluster is formed and which disks belong to it (rule R35). It has no I/O, and no state but the hellos it has
-/// received.
+/// Decides how a cluster is formed and which disks belong to it (rule R35). Does no I/O, and keeps no state except the
+/// hellos (handshake messages) that it has received.
 /// </summary>
 /// <remarks>
 /// A node that has met all configured voters, all of them with empty disks, announces the cluster id, which is
@@ -52,7 +52,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     private bool _hasMetCluster;
 
     /// <summary>
-    /// The backup that this disk was loaded from, if any. It goes into the cluster id, so only disks with the same
+    /// The backup that this disk was restored from, if any. It goes into the cluster id, so only disks with the same
     /// backup form a cluster (rule R86).
     /// </summary>
     public StoreOrigin? Origin { get; init; }
@@ -82,7 +82,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         if (!isListed) return new FormationStep.Nothing();
         _hasMetCluster = true;
 
-        // A disk that was loaded from a backup may join only the cluster that it helped form. In any other, its rows
+        // A disk that was restored from a backup may join only the cluster that it helped form. In any other, its rows
         // would bring deleted keys back (rule R86).
         return Origin is null || RestoredDisks.IsFounder(other, self, diskId)
             ? Join(other, mine: null)
@@ -99,14 +99,14 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     }
 
     /// <summary>
-    /// Forms the cluster if all others have announced the same id. A cluster of one needs no hello.
+    /// Forms the cluster if all other nodes have announced the same id. A single node needs no hello.
     /// </summary>
     public FormationStep Form() =>
         Candidate() is { } all && _empty.Values.All(hello => hello.Forming == all.ClusterId)
             ? new FormationStep.Adopt(all)
             : new FormationStep.Nothing();
 
-    /// <summary>Whether a stored configuration gives this disk a vote. The cluster file has no say in that.</summary>
+    /// <summary>Checks whether a stored configuration gives this disk a vote, regardless of the cluster file.</summary>
     public FormationStep OnStored(ClusterConfiguration mine) =>
         mine.HasMember(self, diskId) ? new FormationStep.Nothing() : WithoutVote(mine);
 

@@ -5,22 +5,23 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// Decides how far this node believes a peer's handshake (rule R173). A disk that has run in a test cluster remembers
-/// starts and voters that the real cluster never had. The same report from a real voter means that this node's own disk
-/// is outdated. Where the two cannot be told apart, the handshake must not cause a lasting change.
+/// Decides how far this node trusts a peer's handshake (rule R173). A copy of a disk that has run in a test cluster
+/// remembers boots and voters that the real cluster never had. The same report from a real voter means that this node's
+/// own disk is outdated. When the two cases look alike, the handshake must not cause a lasting change.
 /// </summary>
 /// <remarks>Not thread-safe: <see cref="Voters"/> calls it under its lock.</remarks>
 internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOptions options, TimeProvider time)
 {
     /// <summary>
-    /// How many suspicion times without a majority count as isolation. A start takes one if a node is down (rule R41).
+    /// How long this node must lack a majority to count as isolated, in multiples of the suspicion time. A normal start
+    /// takes one suspicion time if a node is down (rule R41).
     /// </summary>
     private const int IsolationSuspicions = 3;
 
-    /// <summary>The peers whose last answers contradict this disk, except those that have lost their votes.</summary>
+    /// <summary>The peers whose last hellos call this disk outdated, except those that lost their votes.</summary>
     private NodeSet _objectors;
 
-    /// <summary>When this node was first seen without a majority; null if it had one when it last looked.</summary>
+    /// <summary>When this node was first seen without a majority; null if it had one at the last check.</summary>
     private long? _isolatedSince;
 
     private enum Trust
@@ -44,7 +45,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
     public void NoteMajority(bool hasMajority) =>
         _isolatedSince = hasMajority ? null : _isolatedSince ?? time.GetTimestamp();
 
-    /// <param name="isAnswer">Whether the hello answers one of this process, at a listed address.</param>
+    /// <param name="isAnswer">Whether the hello answers one that this process sent to a listed address.</param>
     /// <param name="mine">The configuration of this disk; null while it belongs to no cluster.</param>
     /// <param name="isStarting">Whether this node's <see cref="VoteCheck"/> is still open.</param>
     public HelloVerdict Judge(Hello theirs, bool isAnswer, ClusterConfiguration? mine, bool isStarting)
@@ -55,13 +56,13 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         var trust = TrustIn(theirs, mine);
         if (trust == Trust.Full) return new() { Loss = evidence, FollowsConfiguration = true };
 
-        // A copy of a whole cluster trusts none of the real voters. Their majority shows it that it is the copy.
+        // A cloned cluster trusts no real voter. It learns that it is the clone when their majority contradicts it.
         if (evidence is not null && isStarting && IsOutvoted(theirs)) return new() { Loss = evidence };
         if (trust == Trust.None) return default;
         if (evidence is not null) return new() { Objection = $"remembers that {evidence}" };
         if (met.Contradiction(theirs) is not null) return default;
 
-        // This node may have missed a change of voters, and only one of the new ones may be there to tell it.
+        // This node may have missed a change of voters, and only one new voter may be up to report it.
         var dropsThisDisk = theirs.Configuration is { } later && later.ConfigurationEpoch > mine!.ConfigurationEpoch
             && !later.HasMember(options.Node, store.Identity.DiskId);
         return new()
@@ -73,7 +74,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
 
     private Trust TrustIn(Hello hello, ClusterConfiguration? mine)
     {
-        // A copy and the disks of the real cluster contradict each other, so a contradiction alone decides nothing.
+        // A cloned disk and the real ones contradict each other, so a contradiction alone does not show which is wrong.
         var isMember = mine?.HasMember(hello.Node, hello.DiskId) == true;
         if (met.Contradiction(hello) is not null) return isMember && !hello.IsLost ? Trust.Doubtful : Trust.None;
 
@@ -89,7 +90,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
     /// <summary>Describes how a peer's memory of this disk contradicts the disk; null if it does not (R40).</summary>
     private string? EvidenceOfLoss(Hello theirs)
     {
-        // The peer may remember the disk that this one has replaced, whose starts say nothing about this one.
+        // The peer may remember the disk that this one replaced, whose boots say nothing about this one.
         var mine = store.Identity;
         return theirs.Seen is { } seen && seen.Node == options.Node && seen.Disk == mine.DiskId
             ? mine.Starts.Contradicts(seen)
@@ -101,10 +102,10 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         theirs.Configuration is { Voters.Length: > 1 } other && other.ToQuorum().IsMet(_objectors);
 }
 
-/// <summary>What a node takes from a peer's handshake. The default takes nothing.</summary>
+/// <summary>The conclusions that a node draws from a peer's handshake. The default value ignores it.</summary>
 internal readonly record struct HelloVerdict
 {
-    /// <summary>The evidence by which this disk loses its vote for good; null if there is none.</summary>
+    /// <summary>The evidence that costs this disk its vote permanently; null if there is none.</summary>
     public string? Loss { get; init; }
 
     /// <summary>

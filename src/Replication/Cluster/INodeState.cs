@@ -10,8 +10,8 @@ public interface INodeState
     bool HasVote { get; }
 
     /// <summary>
-    /// Whether this node knows that its disk has no vote. Unlike a voter that is still starting, it must not use its
-    /// own rows, which may be empty or from a different history (rule R172).
+    /// Whether this node knows that its disk has no vote. Unlike a voter that is still starting, such a node must not
+    /// use its own rows, which may be missing or come from a diverged copy (rule R172).
     /// </summary>
     bool IsNonVoter => false;
 

@@ -16,7 +16,7 @@ internal sealed class MetPeers(SeenDisks seen)
 
     public void Add(Hello hello) => _hellos[hello.Node] = hello;
 
-    /// <summary>What is remembered of the peer's disk; of two disks, the one with which it was last met.</summary>
+    /// <summary>The peer's last known boot. If two of its disks are known, prefers the one in its last hello.</summary>
     public PeerStart? SeenOf(NodeId peer) => seen.Of(peer, _hellos.GetValueOrDefault(peer)?.DiskId) ?? seen.Of(peer);
 
     /// <summary>Describes the evidence that the sender's disk has lost synced data; null if there is none.</summary>
@@ -26,7 +26,7 @@ internal sealed class MetPeers(SeenDisks seen)
     public NodeSet HoldersOf(ClusterConfiguration configuration) => Holders(configuration, Hellos);
 
     /// <summary>
-    /// Whether a majority of a configuration's voters is known to have stored it, or has gone beyond it (rule R174).
+    /// Whether a majority of a configuration's voters is known to have stored it or a later one (rule R174).
     /// </summary>
     /// <param name="own">This node's own handshake message.</param>
     public bool IsConfirmed(ClusterConfiguration configuration, Hello own)
@@ -46,11 +46,11 @@ internal sealed class MetPeers(SeenDisks seen)
             ? hello
             : null;
 
-    /// <summary>The disk of the peer; null when it is unknown, or is not the one in the configuration.</summary>
+    /// <summary>The peer's disk id; null if it is unknown, or is not the one in the configuration.</summary>
     public Guid? VotingDisk(NodeId peer, ClusterConfiguration? configuration) =>
         Counted(peer)?.DiskId is { } disk && configuration?.Find(peer)?.DiskId == disk ? disk : null;
 
-    /// <summary>The peer was met, and its disk is known to have no vote.</summary>
+    /// <summary>Whether the peer has sent a hello, and its disk is known to have no vote.</summary>
     public bool IsRefused(NodeId peer, ClusterConfiguration? configuration) =>
         _hellos.TryGetValue(peer, out var hello)
         && (hello.IsLost || configuration?.HasMember(peer, hello.DiskId) == false || Contradiction(hello) is not null);

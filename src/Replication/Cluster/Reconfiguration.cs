@@ -4,8 +4,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>What a voter has found out about the other nodes before it plans a change of the voters.</summary>
-/// <param name="Listed">The nodes of its cluster file.</param>
-/// <param name="Voting">The voters that it reaches, itself among them.</param>
+/// <param name="Listed">The nodes in this voter's cluster file.</param>
+/// <param name="Voting">The voters that this voter reaches, including itself.</param>
 /// <param name="Met">The hellos with which new disks and voters have answered.</param>
 internal sealed record Survey(NodeId Self, NodeSet Listed, NodeSet Voting, IReadOnlyDictionary<NodeId, Hello> Met);
 
@@ -37,8 +37,8 @@ internal static class Reconfiguration
     }
 
     /// <summary>
-    /// Whether the request replaces the lost disk of the other of two voters, so that this node decides alone. That is
-    /// safe without a majority, because each of two voters holds every chosen entry and has promised every term.
+    /// Whether the cluster has two voters and the request replaces the other one's lost disk, so that this node decides
+    /// alone. That is safe, because each of two voters holds every chosen entry and has promised every term.
     /// </summary>
     public static bool IsSoleSurvivor(ClusterConfiguration mine, VoterChange change, NodeId self) =>
         mine.Voters.Length == 2 && mine.ToQuorum().Old.Counted.Contains(self)
@@ -64,7 +64,7 @@ internal static class Reconfiguration
         if (isSame && lost.IsEmpty) return (new(mine.Target), null);
         var repeatsReplacement = isSame && mine.Current == mine.Target && change.Replace == mine.NewDisks;
 
-        // If one of two old voters has lost its disk, their change can never end. It must not block the replacement.
+        // If one of two old voters lost its disk, the running change can never end, so let a replacement cancel it.
         var isStuck = !lost.IsEmpty && IsSoleSurvivor(mine, change, survey.Self);
         if (repeatsReplacement || isStuck)
             return lost.ToArray().Select(node => ProblemOfDisk(mine, node, survey)).Max() is var (problem, _)

@@ -3,17 +3,17 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>The options of a node that concern its replica.</summary>
-/// <param name="Nodes">The nodes of the cluster file at the start, with their addresses for clients and peers.</param>
+/// <param name="Nodes">The nodes in the cluster file at startup, with their client and peer addresses.</param>
 public sealed record ReplicaOptions(
     NodeId Node, IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes, ReplicationTiming Timing)
 {
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>
     public string Names => string.Join(',', Nodes.Keys.Order());
 
-    /// <summary>Bytes per second that a scrub of the disk reads; 0: it is not scrubbed.</summary>
+    /// <summary>Bytes per second that a disk scrub reads; 0 disables scrubbing.</summary>
     public long ScrubBytes { get; init; }
 
-    /// <summary>Bytes per second that each replica reads to be compared with the others; 0: only on demand.</summary>
+    /// <summary>Bytes per second that the daily comparison reads at each replica; 0 disables the daily run.</summary>
     public long VerifyBytes { get; init; }
 
     /// <summary>
@@ -26,14 +26,14 @@ public sealed record ReplicaOptions(
     /// </summary>
     public int ParkedTerms { get; init; } = Limits.ParkedTerms;
 
-    /// <summary>Memory for the keys that are in use: their grains, proposers and values.</summary>
+    /// <summary>The memory budget for keys in use: their grains, proposers and values.</summary>
     public long ActiveKeyBytes { get; init; } = Limits.IdleProposerBytes;
 
     /// <summary>The instructions in messages about a missing vote; null to suggest <c>kv</c> commands.</summary>
     public VoteAdvice? Advice { get; init; }
 }
 
-/// <summary>What an operator has to do for a node without a vote.</summary>
+/// <summary>Instructions for the operator, used in messages about a node that has no vote.</summary>
 /// <param name="Add">How to add a node to the cluster.</param>
 /// <param name="Replace">How to give a node's new disk its vote.</param>
 /// <param name="Unlist">How to take nodes that are gone out of the list of nodes.</param>

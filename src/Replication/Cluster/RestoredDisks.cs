@@ -4,12 +4,12 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>The additional rules for forming a cluster from disks that were loaded from a backup (rule R86).</summary>
+/// <summary>Additional rules for forming a cluster from disks that were restored from a backup (rule R86).</summary>
 public static class RestoredDisks
 {
     /// <summary>
-    /// Whether the cluster was formed with this disk. A loaded disk must join no other: its rows would bring back keys
-    /// whose tombstones were erased, and the ballot of the load may stand for other entries there.
+    /// Whether the cluster was formed with this disk. A restored disk must join no other cluster: its rows would bring
+    /// back keys whose tombstones were erased, and their ballot may identify different entries there.
     /// </summary>
     public static bool IsFounder(ClusterConfiguration configuration, NodeId node, Guid disk) =>
         configuration.Find(node) is { Joined: 1 } voter && voter.DiskId == disk;
@@ -20,8 +20,8 @@ public static class RestoredDisks
         MayPass: true);
 
     /// <summary>
-    /// The initial catch-up positions of a disk that was loaded from a backup. The other founding voters have the same
-    /// rows under the same change numbers, so catch-up skips those.
+    /// The initial catch-up positions of a disk that was restored from a backup. The other founding voters have the
+    /// same rows under the same change numbers, so catch-up skips those.
     /// </summary>
     internal static IEnumerable<PeerProgress> Progress(IAcceptorStore store, ClusterConfiguration first) =>
         store is { Origin: { } origin, Configuration: null }

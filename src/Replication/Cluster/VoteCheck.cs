@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Cluster;
 internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider time)
 {
     /// <summary>
-    /// How long an objection counts. Its sender repeats it several times per second, until it is stopped.
+    /// How long a peer's objection to this node's vote stays in effect. The peer repeats it several times per second.
     /// </summary>
     private static readonly TimeSpan ObjectionLife = TimeSpan.FromSeconds(5);
 
@@ -31,7 +31,7 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
     public string? Obstacle => _obstacle;
 
     /// <summary>Explains why a node waits for nodes that are not voters, and how to end the wait.</summary>
-    /// <param name="survivor">The one of two voters that still has its disk.</param>
+    /// <param name="survivor">In a cluster of two voters, the one that still has its disk.</param>
     public static string Explain(NodeId waiting, NodeSet awaited, NodeSet survivor, VoteAdvice? advice)
     {
         var unlist = advice?.Unlist ?? $"remove {awaited} from the cluster file of every node";
@@ -68,10 +68,10 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
             if (_isOver) return;
             var answered = NodeSet.Of(_answered.Keys);
 
-            // A new voter is awaited only while it is listed: without it, the old ones must be able to cancel.
+            // Wait for a new voter only while it is listed: the old voters must be able to cancel without it.
             var awaited = (listed | configuration.Current) - answered;
 
-            // Another disk under the name of a voter knows nothing of this one.
+            // A voter that answers with a different disk knows nothing about this disk's past.
             var witnesses = answered.Where(node => configuration.HasMember(node, _answered[node]));
             var dispute = Dispute();
             _isDisputed = dispute is not null;
@@ -79,8 +79,8 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
             if (!_isOver && !_isDisputed && !_isWaiting && configuration.ToQuorum().Old.HasMajority(witnesses))
                 _ = WaitForTheRestAsync();
 
-            // One of two voters has lost its disk. It is not enough that both names have answered: an old copy beside
-            // an empty disk looks the same, even if the cluster has grown since, and only the awaited nodes could tell.
+            // One of two voters has lost its disk. Answers from both are not enough: an outdated copy plus an empty
+            // disk looks the same, even if the cluster has grown since, and only the awaited nodes would know.
             var survivor = witnesses & configuration.Current;
             var isStuck = !_isOver && !_isWaiting && configuration.Current.Count == 2 && survivor.Count == 1
                 && (awaited & configuration.Current).IsEmpty;

@@ -2,12 +2,12 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Cluster;
 
-/// <summary>The voters of the cluster as one node knows them, and its own place among them.</summary>
+/// <summary>The cluster's voters as one node knows them, and that node's own role.</summary>
 /// <param name="Current">During a change, the voters from before it. Empty until a cluster is known.</param>
 /// <param name="Next">The voters after the change that is in progress; empty if none is.</param>
 /// <param name="Filling">The nodes whose disks are new and have not caught up, as far as this node knows.</param>
 /// <param name="Progress">
-/// The progress of the filling, then of the handover, 0 to 1; null if this node does not know.
+/// The progress of filling the new disks, and then of the handover, from 0 to 1; null if unknown.
 /// </param>
 /// <param name="Problem">What the change waits for, if it is not the filling or the handover.</param>
 public sealed record VoterStatus(
@@ -31,7 +31,7 @@ public enum Standing
     /// <summary>A voter whose disk is new, and has not caught up yet.</summary>
     Filling,
 
-    /// <summary>The node's disk is empty, and the cluster has no voter of its name.</summary>
+    /// <summary>The node's disk is empty, and the cluster has no voter with this name.</summary>
     NotAdded,
 
     /// <summary>The node was removed from the voters. Its folder must be emptied before it is added again.</summary>

@@ -43,7 +43,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private long _switchedAt;
     private Task _adopting = Task.CompletedTask;
 
-    /// <param name="noVote">Why this store must not vote in any case; null if it may.</param>
+    /// <param name="noVote">A reason to deny this store its vote unconditionally; null for none.</param>
     public Voters(
         ReplicaOptions options, Replica replica, ILogger log, Action<Exception> fatal, TimeProvider time,
         string? noVote = null)
@@ -76,7 +76,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// <summary>Raised after this node has stored a new voter configuration.</summary>
     public event Action? Switched;
 
-    /// <summary>This disk has lost its vote. Raised under a lock.</summary>
+    /// <summary>Raised, under a lock, when this disk loses its vote.</summary>
     public event Action? VoteLost;
 
     /// <summary>Whether this node and enough reachable peers have a vote.</summary>
@@ -101,7 +101,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// </summary>
     public bool MayVote => _check.IsOver && _loss is null && (_notNamed is null || _replica.Store.Count == 0);
 
-    /// <summary>What this node remembers of the disks of its peers.</summary>
+    /// <summary>What this node remembers about its peers' disks.</summary>
     public SeenDisks Seen { get; }
 
     /// <summary>
@@ -259,13 +259,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
         lock (_gate) return configuration is not null && _met.IsConfirmed(configuration, Hello);
     }
 
-    /// <summary>The configuration of the cluster, also of one that gives this disk no vote; null if unknown.</summary>
+    /// <summary>The cluster's configuration, even if it gives this disk no vote; null if unknown.</summary>
     public ClusterConfiguration? Known =>
         NoVoteReason is null ? _configuration ?? _known : _known;
 
     /// <summary>
-    /// The quorum by which this node counts replies. A node without a vote only reads, in the configuration of its
-    /// peers.
+    /// The quorum by which this node counts replies. A non-voter only reads, and uses its peers' configuration.
     /// </summary>
     public Quorum Quorum
     {
@@ -295,7 +294,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
         {
             _judge.NoteMajority(hasMajority);
 
-            // A node that is neither listed nor a voter, as after its removal, matters only without a majority.
+            // Ignore a node that is neither listed nor a voter, such as a removed one, unless a majority is missing.
             if (hasMajority && !Listed.Contains(theirs.Node) && !IsOfCluster(theirs.Node)) return;
             if (_met.Contradiction(theirs) is { } reason)
             {
@@ -311,14 +310,14 @@ internal sealed class Voters : ILocalIdentity, INodeState
             if (theirs.Configuration is not { } known) Apply(_formation.On(theirs, _configuration, IsServing));
             else if (verdict.FollowsConfiguration) Learn(known);
         }
-        // The answer to the hello has the new configuration, so that the stream can be opened without another one. The
-        // configuration of another cluster is never adopted, but may show that this node has the wrong folder.
+        // Adopt first, so that the response carries the new configuration and the stream needs no second hello. Another
+        // cluster's configuration is never adopted, but may show that this node has the wrong folder.
         if (theirs.Configuration is { } other
             && (verdict.FollowsConfiguration || other.ClusterId != _configuration?.ClusterId))
             await ApplyAsync(() => StepAfter(theirs));
 
-        // Store the peer's start before any of its replies count. Otherwise this node could crash, forget that start,
-        // and then trust an older copy of the peer's disk (rule R38).
+        // Store the peer's boot before any of its replies count. Otherwise this node could crash, forget that boot, and
+        // then trust an older copy of the peer's disk (rule R38).
         if (IsMember(theirs))
             await Seen.AdmitAsync(theirs.Node, theirs.DiskId, theirs.Starts, isDurable: NoVoteReason is null);
         if (!isAnswer) return;
@@ -355,17 +354,17 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private bool IsMine(Voter voter) =>
         voter.Node == _options.Node && voter.DiskId == _replica.Store.Identity.DiskId;
 
-    /// <summary>The disk of the sender is one that the configuration names.</summary>
+    /// <summary>Whether the sender's disk is in the configuration and is not marked as lost.</summary>
     private bool IsMember(Hello theirs) =>
         !theirs.IsLost && Known?.HasMember(theirs.Node, theirs.DiskId) == true;
 
     /// <summary>
-    /// Records that a peer has seen more than this disk holds. The disk has lost promises, and never votes again (rule
-    /// R40).
+    /// Records that a peer remembers a later state of this disk than the disk holds. The disk has lost promises, and
+    /// never votes again (rule R40).
     /// </summary>
     private void MarkLost(NodeId peer, string reason)
     {
-        // A disk that is being replaced is marked too, because a cancel would give it its vote back (rule R170).
+        // A disk that is being replaced is marked too, because canceling the change would restore its vote (rule R170).
         if (_loss is not null) return;
         var replace = _options.Advice?.Replace ?? $"kv node replace {_options.Node}";
         var loss =
@@ -475,8 +474,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         || (before.ClusterId == next.ClusterId && before.ConfigurationEpoch < next.ConfigurationEpoch);
 
     /// <summary>
-    /// Whether a configuration is of the same cluster, and not implausibly far ahead. No disk has missed more than a
-    /// few configurations; a forged epoch near the last one would leave none for the next change.
+    /// Whether a configuration belongs to the same cluster and is not implausibly far ahead. A disk misses only a few
+    /// configurations, and a forged epoch near the maximum would block all further changes of voters.
     /// </summary>
     private static bool MayFollow(ClusterConfiguration mine, ClusterConfiguration next) =>
         next.ClusterId == mine.ClusterId

@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Diagnostics;
 
 /// <summary>
 /// All log messages of this project, with event ids from 1 to 99: 1 to 9 formation, 10 to 19 links, 20 to 29 the peer
-/// port, from 30 on background work. One line for each change of state: reads and writes of keys are not logged.
+/// port, from 30 on background work. Each change of state logs one line; reads and writes of keys are not logged.
 /// </summary>
 internal static partial class Log
 {

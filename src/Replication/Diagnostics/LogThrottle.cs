@@ -25,7 +25,7 @@ public sealed class LogThrottle(TimeProvider time)
         }
     }
 
-    /// <summary>Called when the problem is over: the next line is logged again.</summary>
+    /// <summary>Forgets the logged lines, so that they are logged again if the problem returns.</summary>
     public void Clear()
     {
         lock (_gate) _logged.Clear();

@@ -4,9 +4,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Diagnostics;
 
 /// <summary>
-/// Runs the long-running loops of a node, and restarts one that throws. Nothing awaits a loop until the node stops, so
-/// the node would otherwise look healthy without it. Any loop can throw, for example while the application that embeds
-/// the node has used up the memory.
+/// Runs a node's long-running loops, and restarts any that throws. Nothing awaits a loop until the node stops, so a
+/// dead loop would otherwise go unnoticed. Any loop can throw, for example when the application that embeds the node
+/// runs out of memory.
 /// </summary>
 /// <param name="storeFailed">Stops the node. Restarting a loop cannot repair a disk.</param>
 public sealed class LoopRunner(NodeId node, TimeProvider time, ILogger log, Action<Exception> storeFailed)

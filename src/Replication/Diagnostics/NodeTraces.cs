@@ -56,7 +56,7 @@ public static class NodeTraces
     };
 }
 
-/// <summary>A span that ends with the last of the answers it waits for.</summary>
+/// <summary>A span that ends once the given number of answers has arrived.</summary>
 internal sealed class OpenSpan(Activity span, int answers)
 {
     private int _missing = answers;

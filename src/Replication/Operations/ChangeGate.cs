@@ -3,8 +3,8 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations;
 
 /// <summary>
-/// Refuses clients' changes that this node must not begin, and counts the changes in progress. A node waits for those
-/// before it is removed from the cluster, because afterward it could not learn their outcomes.
+/// Rejects client changes that this node must not begin, and counts the changes in progress. Before a node is removed
+/// from the cluster it waits for those changes, because afterward it could not learn their outcomes.
 /// </summary>
 public sealed class ChangeGate(ClusterContext cluster)
 {
@@ -16,8 +16,8 @@ public sealed class ChangeGate(ClusterContext cluster)
     private volatile bool _awaitsClear;
 
     /// <summary>
-    /// Whether this node has started with a clear that is not installed. A change that it acknowledged now could be
-    /// deleted a moment later (rule R166).
+    /// Whether this node started with an unfinished clear, which could delete a change right after this node has
+    /// acknowledged it (rule R166).
     /// </summary>
     internal bool AwaitsClear { get => _awaitsClear; set => _awaitsClear = value; }
 
@@ -39,7 +39,7 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// Refuses new writes and waits for those in progress, before this node is removed. The refusal lasts until the
     /// next configuration, or for two round timeouts, in case the node that drives the removal has failed.
     /// </summary>
-    /// <returns>When no change is open, or after one round.</returns>
+    /// <returns>A task that completes when no change is in progress, or after one round timeout.</returns>
     internal async Task DrainAsync(long configurationEpoch)
     {
         var end = cluster.Clock.RoundEnd;

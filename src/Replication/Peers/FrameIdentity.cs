@@ -15,8 +15,8 @@ public readonly record struct FrameIdentity(Guid ClusterId, long ConfigurationEp
         new(configuration.ClusterId, configuration.ConfigurationEpoch);
 
     /// <summary>
-    /// Ends a stream on which the two sides are no longer in the same configuration (rule R45). The next one starts
-    /// with hellos, by which the side that is behind learns of the newer configuration.
+    /// Creates the exception that ends a stream whose two sides are in different configurations (rule R45). The next
+    /// stream starts with hellos, from which the lagging side learns the newer configuration.
     /// </summary>
     internal static IOException Changed() => new("The configuration of the cluster has changed.");
 

@@ -4,12 +4,12 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Collects messages into frames while the previous frame is being sent:
-/// [length][CRC-32C][identity, stamp, messages]. A large message gets its own frame, and whatever small ones arrived
-/// meanwhile are sent before it, so that a small message never waits for more than one large one.
+/// Batches messages into frames while the previous frame is being sent: [length][CRC-32C][identity, stamp, messages]. A
+/// large message gets its own frame, and small ones that arrived meanwhile are sent first, so a small message never
+/// waits for more than one large one.
 /// </summary>
 /// <param name="stamp">
-/// Returns the sender's start id and last synced change number. It is called when a frame is closed, so the number
+/// Returns the sender's boot id and last synced change number. It is called when a frame is closed, so the number
 /// covers every reply in the frame.
 /// </param>
 /// <param name="shared">

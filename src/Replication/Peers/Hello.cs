@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Peers;
 /// <param name="IsServing">The node is a voter and has reached a majority since it started.</param>
 /// <param name="Configuration">The sender's voter configuration; null while its disk belongs to no cluster.</param>
 /// <param name="Forming">
-/// The id of the cluster that the empty disks met so far would form (rule R35); empty while one is missing.
+/// The id of the cluster that the nodes' empty disks would form (rule R35); empty until the sender has met them all.
 /// </param>
 public sealed record Hello(
     NodeId Node,
@@ -28,13 +28,13 @@ public sealed record Hello(
     private const byte Version = 2;
     private const int LongestNames = 64;
 
-    /// <summary>The most recent openings of the sender's store, by which peers detect an outdated copy of it.</summary>
+    /// <summary>The most recent boots of the sender's store, by which peers detect an outdated copy of it.</summary>
     public StartHistory Starts { get; init; } = StartHistory.First(Guid.Empty);
 
     /// <summary>Whether the sender's disk has lost data or was removed, and so never votes again (rule R40).</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>What the sender has seen of the disk of the receiver; null if it never met it.</summary>
+    /// <summary>The last boot of the receiver's disk that the sender has seen; null if there is none.</summary>
     public PeerStart? Seen { get; init; }
 
     /// <summary>
@@ -42,7 +42,7 @@ public sealed record Hello(
     /// </summary>
     public Guid? Invites { get; init; }
 
-    /// <summary>Whether the sender's cluster file has the node.</summary>
+    /// <summary>Whether the sender's cluster file lists the node.</summary>
     public bool Lists(NodeId node) => Configured.Split(',').Contains($"{node}");
 
     public byte[] Encode()

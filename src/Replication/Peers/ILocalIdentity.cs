@@ -22,9 +22,9 @@ internal interface ILocalIdentity
     Hello HelloTo(NodeId peer);
 
     /// <summary>Processes the handshake message of a peer.</summary>
-    /// <param name="isAnswer">The peer answered a hello of this process.</param>
-    /// <returns>Completes when the start of the peer is on disk, so that its frames may be accepted (R38).</returns>
-    /// <exception cref="IOException">The start could not be stored.</exception>
+    /// <param name="isAnswer">Whether this is the peer's response to a hello from this process.</param>
+    /// <returns>Completes when the peer's boot is on disk, so that its frames may be accepted (rule R38).</returns>
+    /// <exception cref="IOException">The peer's boot could not be stored.</exception>
     Task MeetAsync(Hello theirs, bool isAnswer);
 
     /// <summary>
@@ -33,7 +33,7 @@ internal interface ILocalIdentity
     /// </summary>
     FrameIdentity? IdentityFor(NodeId peer);
 
-    /// <summary>Whether the configuration has a voter of this name, with whichever disk.</summary>
+    /// <summary>Whether the configuration has a voter with this name, regardless of its disk.</summary>
     bool IsOfCluster(NodeId node) => true;
 
     /// <summary>
@@ -44,7 +44,7 @@ internal interface ILocalIdentity
     {
     }
 
-    /// <summary>Notes how much the sender of a frame has on stable storage.</summary>
-    /// <returns>The sender; null if its start is not the newest one that is known here.</returns>
+    /// <summary>Records the last synced change number that the sender of a frame reports.</summary>
+    /// <returns>The sender; null if the stamp is not from the newest boot that is known here.</returns>
     NodeId? Saw(FrameStamp stamp);
 }

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>This node, as its peer server uses it.</summary>
+/// <summary>The view of this node that its peer server needs.</summary>
 internal interface ILocalNode : ILocalIdentity
 {
     /// <summary>The clear epoch of this node's replica. It never decreases.</summary>

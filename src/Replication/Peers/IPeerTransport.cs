@@ -14,7 +14,7 @@ internal interface IPeerTransport : IDisposable
     /// <exception cref="CodecException">The answer is not a hello, or is the hello of another node.</exception>
     Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation);
 
-    /// <summary>Opens a stream, which sends the frames of the sender.</summary>
+    /// <summary>Opens a stream that carries the frames from <paramref name="sender"/>.</summary>
     Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation);
 }
 
@@ -27,7 +27,7 @@ internal interface IPeerStream : IAsyncDisposable
     PeerProgram Program { get; }
 }
 
-/// <summary>The feature levels that a program announces when a stream is opened (rules R59 and R146).</summary>
+/// <summary>The feature levels that a node's release announces when a stream opens (rules R59 and R146).</summary>
 /// <param name="Oldest">The lowest level at which it votes. Releases up to 0.6 vote at every level.</param>
 /// <param name="Latest">The highest level that it knows.</param>
 internal sealed record PeerProgram(int Oldest, int Latest)

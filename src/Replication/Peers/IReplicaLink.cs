@@ -3,7 +3,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The link to one replica: that of this process, or that of a peer.</summary>
+/// <summary>The link to one replica, local or remote.</summary>
 public interface IReplicaLink : IVoterClock
 {
     /// <summary>
@@ -37,7 +37,7 @@ public interface IReplicaLink : IVoterClock
     /// </summary>
     void Send(PeerRequest request, Action<PeerReply> reply);
 
-    /// <summary>Sends a request of the protocol, and passes the answer to the receiver.</summary>
+    /// <summary>Sends a consensus request, and passes the answer to the receiver.</summary>
     internal void Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
         Send(request, answer => receiver.Receive(Node, answer.ToReply()));
 }

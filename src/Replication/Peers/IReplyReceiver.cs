@@ -3,8 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Waits for the replies of acceptors. One object serves a whole round, where callbacks would take two allocations for
-/// each replica and each layer.
+/// Receives the replies of acceptors. One object serves a whole round, whereas callbacks would cost two allocations per
+/// replica and layer.
 /// </summary>
 internal interface IReplyReceiver
 {

@@ -95,8 +95,8 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
     }
 
     /// <returns>
-    /// The reason for the operator, and whether a peer that is down causes this error. An empty reason means an
-    /// unexpected error, which is logged with its stack trace.
+    /// The reason to log, and whether the error is normal for a peer that is down. An empty reason means an unexpected
+    /// error, which is logged with its stack trace.
     /// </returns>
     private static (string Reason, bool IsUsual) Explain(Exception e) => e switch
     {

@@ -3,9 +3,9 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// The allow list of requests that a voter answers for a non-voter (rule R172). A non-voter's disk may have a different
-/// history, as a copy that ran in another cluster has, so nothing that it stores may reach a voter's state. It may only
-/// do what a client can do.
+/// The allow list of requests that a voter answers for a non-voter (rule R172). A non-voter's disk may have diverged,
+/// like a copy that ran in another cluster, so nothing that it stores may reach a voter's state. It may only do what a
+/// client can do.
 /// </summary>
 internal static class NonVoterRequests
 {
@@ -16,12 +16,12 @@ internal static class NonVoterRequests
         PeerRequest.Protocol { Request: Request.Read read } => read.Epoch <= clearEpoch,
         PeerRequest.GrainRead get => get.Read.Epoch <= clearEpoch,
 
-        // These only read. A page of a snapshot belongs to a backup, and a seal is a promise for every key.
+        // These only read. Excluded are snapshot pages, which belong to a backup, and seals, which are promises.
         PeerRequest.Ping or PeerRequest.Protocol { Request: Request.AskEpoch } or PeerRequest.Recall => true,
         PeerRequest.Scan or PeerRequest.Rows or PeerRequest.Ballots or PeerRequest.Count or PeerRequest.Census => true,
         PeerRequest.Page { Snapshot: 0 } or PeerRequest.Heads { Seal: null } => true,
 
-        // Clients' requests, which the voter decides by its own state. An empty disk asks for its own replacement.
+        // Client requests, which the voter decides by its own state. An emptied node asks for its own replacement.
         PeerRequest.Forward or PeerRequest.ForwardStep { Step: null or LockStep.Trim { Purges: true } } => true,
         PeerRequest.Next or PeerRequest.Message or PeerRequest.ChangeVoters => true,
         _ => false,

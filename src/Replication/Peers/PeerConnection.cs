@@ -28,7 +28,7 @@ internal sealed class PeerConnection(
     /// </summary>
     public bool HasGreeted => _hasGreeted;
 
-    /// <summary>The highest feature level that the peer knew when its last stream was opened.</summary>
+    /// <summary>The highest feature level that the peer supported when its last stream was opened.</summary>
     public int Level => _level;
 
     public async Task RunAsync(IStreamUser user)
@@ -50,7 +50,7 @@ internal sealed class PeerConnection(
             {
                 user.Closed();
             }
-            // A stream that has worked is opened again immediately.
+            // After a stream that lasted, reconnect immediately.
             if (time.GetElapsedTime(began).TotalMilliseconds < ReconnectPause) await RestAsync(before);
         }
     }
@@ -81,8 +81,8 @@ internal sealed class PeerConnection(
     }
 
     /// <summary>
-    /// Connects again now. A new connection may work while this one waits for TCP to retransmit lost packets; and a
-    /// new configuration reaches the peer by the hello.
+    /// Reconnects immediately. A new connection may work while the old one waits for TCP to retransmit lost packets,
+    /// and its hello brings a new configuration to the peer.
     /// </summary>
     public void Reconnect()
     {

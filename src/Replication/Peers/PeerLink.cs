@@ -6,8 +6,8 @@ using OrleansKv.Replication.Diagnostics;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// The link to the replica of one peer: sends requests on the stream of its <see cref="PeerConnection"/>, pings among
-/// them, and passes on the replies. Without a stream, a request fails immediately as unreachable.
+/// The link to one peer's replica. Sends requests and pings on the stream of its <see cref="PeerConnection"/>, and
+/// dispatches the replies. Without a stream, a request fails immediately as unreachable.
 /// </summary>
 internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 {
@@ -42,7 +42,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// <summary>The attempts to connect that have ended, up to <see cref="FirstAttempts"/>.</summary>
     private volatile int _attempts;
 
-    /// <summary>A request other than a ping was sent since the last ping.</summary>
+    /// <summary>Whether a request other than a ping was sent since the last ping.</summary>
     private volatile bool _isBusy;
     private volatile bool _hasLeft;
     private volatile PolicyReport? _policies;
@@ -87,7 +87,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// </summary>
     public SpeedReport? Speed => _speed;
 
-    /// <summary>A stream is open, whether or not the peer answers on it.</summary>
+    /// <summary>Whether a stream is open, even if the peer does not answer on it.</summary>
     public bool IsConnected => _stream is not null;
 
     public bool IsAnswering => IsConnected && SilentFor < _timing.Suspicion;
@@ -116,7 +116,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// </summary>
     public bool IsYielding => IsFilling || (IsConnected && _reports.OnThisStream is { IsYielding: true });
 
-    /// <summary>The peer announced its stop and then closed the stream, without having fallen silent.</summary>
+    /// <summary>Whether the peer stopped cleanly: it announced that, and responded until its stream closed.</summary>
     public bool HasLeft => _hasLeft && !IsConnected;
 
     /// <summary>
@@ -153,14 +153,14 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     void IReplicaLink.Send(PeerRequest.Protocol request, IReplyReceiver receiver) =>
         SendOrFail(request, new(null, receiver));
 
-    /// <summary>Sends like <see cref="Send"/>, unless the peer is not reachable now: then nothing was sent.</summary>
+    /// <summary>Like <see cref="Send"/>, but returns false if nothing was sent, as to an unreachable peer.</summary>
     /// <param name="patience">How long to wait for the reply; then the request counts as lost.</param>
     public bool TrySend(PeerRequest request, Action<PeerReply> reply, TimeSpan patience) =>
         IsReachable && Post(request, new(reply) { IsForwarded = request is PeerRequest.ForOwner }, patience);
 
     /// <summary>
-    /// Stops waiting for the operations that were forwarded to the peer at least so long ago, so that their senders
-    /// turn to another node.
+    /// Stops waiting for the operations that were forwarded to the peer at least <paramref name="age"/> ago, so that
+    /// their callers can try another node.
     /// </summary>
     public void AbandonForwarded(TimeSpan age) => Fail(() => _pending.TakeForwarded(age), $"{Node} is too slow.");
 
@@ -247,13 +247,13 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     }
 
     /// <summary>
-    /// Pings an open stream. When the peer is silent, its pending requests fail, and later the stream is given up.
+    /// Pings an open stream. If the peer stays silent, fails its pending requests, and later reconnects.
     /// </summary>
     private async Task PingLoopAsync()
     {
         while (!_stop.IsCancellationRequested)
         {
-            // An idle stream is pinged less often: then a silent peer may be noticed later.
+            // An idle stream is pinged less often, at the cost of noticing a silent peer later.
             await SharedTick.PauseAsync(_isBusy || SilentFor > 0 ? _timing.Ping : _timing.IdlePing, _time, _stop.Token);
             _isBusy = false;
             if (!IsConnected) continue;

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>What a peer has reported about itself, in pongs and in announcements.</summary>
+/// <summary>A peer's latest status, from its pongs and from the announcements that it sends unasked.</summary>
 internal sealed class PeerReports
 {
     private readonly Lock _gate = new();

@@ -66,7 +66,7 @@ internal sealed class PeerSession(
 
     /// <summary>
     /// Checks the sender of a frame, and decides whether it may propose. A proposer counts its own vote too, so it must
-    /// be the newest known start of its disk, not an older copy that has lost promises (rule R38). A sender that
+    /// run on the newest known boot of its disk, not on an older copy that has lost promises (rule R38). A sender that
     /// declares no vote may still read.
     /// </summary>
     private void OnFrame(FrameStamp stamp)

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Bounds the streams that are open at the peer port, and what waits to be sent on them. Each stream may hold a frame
-/// that has not arrived completely.
+/// Bounds the number of open streams at the peer port, and the bytes waiting to be sent on them. Each stream may also
+/// buffer one incomplete incoming frame.
 /// </summary>
 internal sealed class PeerStreams
 {
@@ -18,8 +18,8 @@ internal sealed class PeerStreams
     public SendBudget Replies { get; } = new();
 
     /// <summary>
-    /// Adds a stream. If there are too many, the oldest one that has never carried a message ends: a node sends one
-    /// immediately. If all have, the oldest one ends, and its node connects again.
+    /// Adds a stream. If there are too many, closes the oldest one that has never carried a message, since a real node
+    /// sends one immediately. If there is none, closes the oldest stream, whose node then reconnects.
     /// </summary>
     public void Add(PeerSession session, Action end)
     {
@@ -43,7 +43,7 @@ internal sealed class PeerStreams
     }
 }
 
-/// <summary>Bytes that wait to be sent on several streams; each stream has its own bound as well.</summary>
+/// <summary>Counts the bytes waiting to be sent on several streams. Each also has its own bound.</summary>
 internal sealed class SendBudget
 {
     private long _waiting;

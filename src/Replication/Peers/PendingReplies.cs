@@ -42,7 +42,7 @@ internal sealed class PendingReplies(TimeProvider time)
 /// <summary>The recipient of one request's reply: a callback, or a receiver for a consensus request.</summary>
 internal readonly record struct Waiter(Action<PeerReply>? Callback, IReplyReceiver? Receiver = null)
 {
-    /// <summary>Whether the request is an operation for the owner of its key.</summary>
+    /// <summary>Whether the request is an operation that was forwarded to its key's owner.</summary>
     public bool IsForwarded { get; init; }
 
     public void Take(NodeId from, PeerReply reply)

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// How long a peer takes to answer pings. They queue with the other requests, so this shows a congested link and a
-/// throttled process, which keep answering and are therefore never silent. Thread-safe.
+/// Measures how long a peer takes to answer pings. Pings queue behind other requests, so this reveals a congested link
+/// or a throttled process, which the failure detector misses because replies still arrive. Thread-safe.
 /// </summary>
 internal sealed class PingDelays(TimeProvider time)
 {
@@ -20,7 +20,7 @@ internal sealed class PingDelays(TimeProvider time)
         return now;
     }
 
-    /// <summary>Records that a ping was answered or given up.</summary>
+    /// <summary>Records that a ping was answered or has failed.</summary>
     public void End(long sentAt)
     {
         lock (_unanswered)

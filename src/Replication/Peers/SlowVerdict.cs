@@ -3,8 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Which voters should own no keys although they answer (rule R157). It is a function of their reports alone, so nodes
-/// that hear each other agree on it, and do not compete for terms. A wrong verdict costs speed, and never safety.
+/// Which voters are too slow to own keys, although they respond (rule R157). The verdict depends only on their reports,
+/// so connected nodes agree on it and do not compete for terms. A wrong verdict costs speed, never safety.
 /// </summary>
 /// <param name="Reasons">For each slow node, a clause that tells the operator why it is slow.</param>
 internal sealed record SlowVerdict(IReadOnlyDictionary<NodeId, string> Reasons)
@@ -17,14 +17,14 @@ internal sealed record SlowVerdict(IReadOnlyDictionary<NodeId, string> Reasons)
     /// <summary>The peers that answer this node, but reach no majority themselves.</summary>
     public NodeSet CutOff { get; init; }
 
-    /// <param name="reports">Of this node, and of the voters that it reaches.</param>
+    /// <param name="reports">The reports of this node and of the voters that it reaches.</param>
     public static SlowVerdict Of(IReadOnlyDictionary<NodeId, SpeedReport> reports, Quorum quorum)
     {
         var reasons = new Dictionary<NodeId, string>();
         var fit = quorum.Members;
         while (!fit.IsEmpty)
         {
-            // A slow link makes both its ends accuse each other. The name then decides, alike on all nodes.
+            // The two ends of a slow link accuse each other. The name breaks the tie, the same way on all nodes.
             var worst = fit.ToArray().MaxBy(node => (IsAcute(node), Evidence(node), node));
             var rest = fit - NodeSet.Of(worst);
             if (Evidence(worst) == 0 || !quorum.IsMet(rest)) break;

@@ -4,8 +4,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Keeps requests out of the writer's batches while their rows are fetched, so that a key in memory never waits for one
-/// on the disk (rule R158). To the protocol, such a request is a late message. Only the writer's thread uses this type.
+/// Holds back requests whose rows are cold (not in memory) until those are fetched, so that other keys never wait for a
+/// disk read (rule R158). To the protocol, such a request is just a late message. Writer thread only.
 /// </summary>
 /// <param name="isCold">Whether applying the request now would read the disk.</param>
 internal sealed class ColdRequests(
@@ -34,9 +34,7 @@ internal sealed class ColdRequests(
     /// <summary>All requests that are held here, so that the writer can refuse them when it stops.</summary>
     public IEnumerable<ReplicaWork> All => _fetched.Concat(_deferred.Values.SelectMany(requests => requests));
 
-    /// <summary>
-    /// Takes the next work that can join a batch. Requests on the way that need a disk read are deferred.
-    /// </summary>
+    /// <summary>Takes the next work item that can join a batch, deferring any that need a disk read.</summary>
     public bool TryTake(Queue<ReplicaWork> taken, out ReplicaWork work)
     {
         while (!_fetched.TryDequeue(out work))

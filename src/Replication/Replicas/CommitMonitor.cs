@@ -5,15 +5,15 @@ using OrleansKv.Replication.Diagnostics;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Times the commits of a replica. Slow ones are logged, at most once a second; while one does not complete, the disk
-/// hangs, and the node asks the others to own its keys.
+/// Times a replica's commits, and logs slow ones at most once a second. While a commit is stuck, the disk counts as
+/// hung, and the node asks its peers to take over its keys.
 /// </summary>
 /// <param name="patience">How long a commit may run before the disk is considered to hang.</param>
 internal sealed class CommitMonitor(NodeId node, TimeProvider time, TimeSpan patience, ILogger log)
 {
     /// <summary>
-    /// The duration from which a commit counts as slow. A sync of a healthy disk takes a few milliseconds; etcd warns
-    /// from the same time.
+    /// The duration from which a commit counts as slow. A sync on a healthy disk takes a few milliseconds; etcd warns
+    /// at the same threshold.
     /// </summary>
     internal static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 

@@ -3,9 +3,9 @@ using System.Text;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Marks the id of a backup's snapshots with the reader that asked for them, so that each replica can limit that
-/// reader's share. An administrator's id is a random number below 2^62. A reader's has bit 62, then a 16-bit hash of
-/// its name, then 46 random bits. Releases before 0.9 treat all ids alike.
+/// Encodes in the id of a cut (a backup's snapshots) which reader, or non-admin caller, asked for it, so that each
+/// replica can limit that reader's snapshots. An administrator's id is a random number below 2^62. A reader's has bit
+/// 62, then a 16-bit hash of its name, then 46 random bits. Releases before 0.9 treat all ids alike.
 /// </summary>
 internal static class CutIds
 {

@@ -3,8 +3,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Spans of keys that scans of this replica skip: no row in them has a value, and every deletion in them is chosen
-/// (rule R64). They are in memory only, and forgetting one costs nothing but time. Thread-safe.
+/// The runs of this replica: key ranges that scans skip, because no row in them has a value and every deletion in them
+/// is chosen (rule R64). Runs are kept only in memory, and forgetting one costs only time. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A new value splits its run, and each half is assumed to have half of the rows; short runs are dropped. Runs are
@@ -120,7 +120,7 @@ internal sealed class DeletedRuns
     /// </summary>
     /// <param name="rows">The deleted keys in the span that are not in a run yet.</param>
     /// <param name="unproven">The rows that must not be skipped.</param>
-    /// <param name="hasHistories">Some of the rows keep a history (rule R64).</param>
+    /// <param name="hasHistories">Whether some of the rows keep a history (rule R64).</param>
     public void EndProof(KeySpan span, IReadOnlyList<Key> rows, IEnumerable<Key> unproven, bool hasHistories = false)
     {
         lock (_gate)
@@ -168,7 +168,7 @@ internal sealed class DeletedRuns
     }
 
     /// <summary>The first part of a span that a scan must read; empty if there is none.</summary>
-    /// <param name="skipsHistories">Runs with histories are skipped too (rule R64).</param>
+    /// <param name="skipsHistories">Whether to also skip runs whose keys keep a history (rule R64).</param>
     public KeySpan FirstGap(KeySpan span, bool descending, bool skipsHistories = false)
     {
         lock (_gate) return descending ? HighestGap(span, skipsHistories) : LowestGap(span, skipsHistories);
@@ -234,7 +234,7 @@ internal sealed class DeletedRuns
 
     /// <summary>
     /// Takes an erased row out of its run's count, and joins the run with a neighbor if both fit into one. Otherwise a
-    /// scan at the head of a queue would pass the runs of all jobs that were ever erased.
+    /// scan at the head of a queue would have to step over the runs of all jobs that were ever erased.
     /// </summary>
     private void Shrink(string erased)
     {

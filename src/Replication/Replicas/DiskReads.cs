@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// A bounded queue of reads that may wait for the disk. They run in parallel, on threads that nothing else needs. Each
-/// caller gets an answer within a time limit, even if the disk hangs.
+/// A bounded queue of reads that may block on the disk. They run in parallel on dedicated threads. Each caller gets an
+/// answer within a time limit, even if the disk hangs.
 /// </summary>
 /// <param name="parallel">The most reads at a time.</param>
 /// <param name="timeout">How long a read may take, including its time in the queue.</param>
@@ -37,7 +37,7 @@ internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider tim
     /// <param name="read">Reads the disk, and passes the result to its argument. It must not throw.</param>
     /// <param name="refusal">The result if the queue is full, or the read times out.</param>
     /// <param name="done">Called exactly once, on any thread.</param>
-    /// <param name="maxQueued">How long the read may wait for its turn, if its caller gives up early.</param>
+    /// <param name="maxQueued">How long the read may wait in the queue, if its caller has a shorter timeout.</param>
     public void Run<T>(Action<Action<T>> read, T refusal, Action<T> done, TimeSpan? maxQueued = null)
     {
         var pending = new PendingRead<T>(read, refusal, done) { QueuedAt = time.GetTimestamp(), MaxQueued = maxQueued };

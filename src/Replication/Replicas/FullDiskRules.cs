@@ -15,15 +15,15 @@ internal static class FullDiskRules
     /// <param name="hasNoMajorityRoom">Whether the voters that have disk space are too few for a majority.</param>
     public static DiskRoom? RefusedFrom(ReplicaWork work, Register? row, Func<bool> hasNoMajorityRoom)
     {
-        // Only accepts store values. The keys on which the cluster itself depends are few and small, and without them
-        // it could not evict a node.
+        // Only accepts store values. The keys on which the cluster itself depends are exempt: they are few and small,
+        // and evicting a node needs them.
         if (work.Request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
 
         // While no majority has room, proposers refuse new values themselves. An accept from a proposer then finishes
         // an earlier write, which would otherwise block the reads of its key.
         var isNeeded = !work.IsCopy && hasNoMajorityRoom();
 
-        // A new lock keeps the key's revision, so the next check would let it pass, and its transaction's value too.
+        // Check locks first. A lock keeps the revision, so the next check would admit it, and then its write too.
         var addsLock = entry.Lock is not null && entry.Lock != row?.Entry?.Lock;
         if (addsLock && !isNeeded) return DiskRoom.Full;
 

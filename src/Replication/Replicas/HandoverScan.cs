@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Replicas;
 /// </summary>
 internal static class HandoverScan
 {
-    /// <summary>The size at which an answer takes no more entries, so that it fits in a frame.</summary>
+    /// <summary>The size at which an answer stops taking entries, so that it fits in a frame.</summary>
     private const int EntryBytes = 1024 * 1024;
 
     /// <summary>

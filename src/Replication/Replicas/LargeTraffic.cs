@@ -2,7 +2,7 @@ namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
 /// Measures the large values that pass through a replica. Pings queue behind them, and they load the nodes unevenly, so
-/// the delay that they explain is no sign of a slow node (rule R157).
+/// the delay that they cause is no sign of a slow node (rule R157).
 /// </summary>
 internal sealed class LargeTraffic
 {
@@ -20,7 +20,7 @@ internal sealed class LargeTraffic
     }
 
     /// <summary>
-    /// Returns the microseconds of delay that the values since the last call explain. Their effect fades over a few
+    /// Estimates the delay, in microseconds, caused by the values since the last call. The estimate decays over a few
     /// calls, since other nodes may still be working on them.
     /// </summary>
     public long TakeExplainedDelay(long max) =>

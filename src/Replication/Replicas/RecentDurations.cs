@@ -17,7 +17,7 @@ internal sealed class RecentDurations(int capacity)
     }
 
     /// <summary>
-    /// Returns the median duration. Unlike the mean, it is not distorted by a few threads that waited for a processor.
+    /// Returns the median duration. Unlike the mean, it is not distorted by a few threads that waited for a core.
     /// </summary>
     /// <returns>Null if no duration was added since the last call.</returns>
     public TimeSpan? TakeMedian()

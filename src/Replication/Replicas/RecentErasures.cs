@@ -3,8 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// The tombstones that this replica has erased last. On disk, an erased key looks like one that the replica has missed,
-/// and catch-up must tell the two apart for entries that it fetched a moment ago (rule R147).
+/// The tombstones that this replica erased most recently. On disk, an erased key looks like one that the replica has
+/// missed, and catch-up must tell the two apart for entries that it has just fetched (rule R147).
 /// </summary>
 /// <remarks>Thread-safe. Evicted in two generations: when the newer one is full, the older one is dropped.</remarks>
 internal sealed class RecentErasures

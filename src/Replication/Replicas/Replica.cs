@@ -5,8 +5,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// The acceptor of this node and its store. One writer thread commits the waiting requests in a bounded batch and
-/// replies after it (group commit); requests that change nothing are answered immediately, from committed state.
+/// This node's Paxos acceptor and its store. One writer thread commits the waiting requests in a bounded batch and then
+/// replies (group commit). Requests that change nothing are answered immediately, from committed state.
 /// </summary>
 public sealed class Replica : IDisposable
 {
@@ -14,14 +14,14 @@ public sealed class Replica : IDisposable
     private const int MaxBatch = 4096;
 
     /// <summary>
-    /// Bytes after which a commit takes no more requests. On busy processors, copying much more can take so long that
-    /// the disk seems to hang.
+    /// The size at which a commit stops taking requests. With busy CPUs, copying much more can take so long that the
+    /// disk seems to hang.
     /// </summary>
     private const long FullBatchBytes = Limits.CommitBytes / 4;
 
     /// <summary>
-    /// The most scans that run in parallel. It is low because a scan, unlike the fetch of one row, also keeps a
-    /// processor busy.
+    /// The most scans that run in parallel. It is low because a scan, unlike a single-row fetch, also keeps a core
+    /// busy.
     /// </summary>
     private const int ParallelScans = 8;
 
@@ -95,10 +95,7 @@ public sealed class Replica : IDisposable
         _writer.Start(Run);
     }
 
-    /// <summary>
-    /// Raised on the writer thread before a batch is committed. Handlers add data that does not deserve a sync of its
-    /// own.
-    /// </summary>
+    /// <summary>Raised on the writer thread before a batch is committed, so that handlers can piggyback data.</summary>
     internal event Action<StoreBatch>? Committing;
 
     /// <summary>Raised on the writer thread after a batch is committed and its replies are sent.</summary>
@@ -134,8 +131,7 @@ public sealed class Replica : IDisposable
     internal DiskReads Scans { get; }
 
     /// <summary>
-    /// How long the scan of a listing may wait for its turn, and still leave the listing time to finish. Null: as long
-    /// as other scans.
+    /// How long a listing's scan may be queued, so that the listing can still finish in time; null for the usual limit.
     /// </summary>
     internal TimeSpan? MaxScanDelay { get; init; }
 
@@ -158,7 +154,7 @@ public sealed class Replica : IDisposable
     /// </summary>
     internal long PolicyVersion => Volatile.Read(ref _policyVersion);
 
-    /// <summary>Requests that wait for the next commit.</summary>
+    /// <summary>The number of requests waiting for the next commit.</summary>
     internal int Waiting => _queue.Length;
 
     /// <summary>
@@ -169,12 +165,10 @@ public sealed class Replica : IDisposable
     private bool HasFailed => Volatile.Read(ref _failed) != 0;
 
     /// <summary>
-    /// Answers by the rules of the acceptor, once the state that the reply describes is on disk (rule R5). Never
-    /// throws.
+    /// Handles a consensus request as an acceptor. Replies once the state that the reply describes is on disk
+    /// (rule R5). Never throws.
     /// </summary>
-    /// <param name="configuration">
-    /// The configuration epoch of the sender: a replica in another one refuses (rule R45).
-    /// </param>
+    /// <param name="configuration">The sender's configuration epoch; a mismatch is rejected (rule R45).</param>
     public void Handle(Request request, long configuration, Action<Reply> reply) =>
         Handle(request, configuration, new ReplyCallback(reply));
 
@@ -216,9 +210,7 @@ public sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>
-    /// The entry that this replica holds in its clear epoch; it may never have been chosen.
-    /// </summary>
+    /// <summary>Reads the key's local entry in the current clear epoch. It may never have been chosen.</summary>
     public EntryHint? ReadLocal(Key key)
     {
         while (true)
@@ -322,7 +314,7 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>Answers a request from committed state if possible, and otherwise queues it.</summary>
-    /// <param name="isFetched">The request has waited for its row once, and does not wait again.</param>
+    /// <param name="isFetched">Whether the row was already fetched once; if so, it is not fetched again.</param>
     /// <returns>The reply; null if it follows later, after a commit or a fetch.</returns>
     private Reply? AnswerOrEnqueue(
         Request request, long configuration, IReplyReceiver receiver, bool isCopy, bool isFetched = false)
@@ -530,7 +522,7 @@ public sealed class Replica : IDisposable
     /// <summary>Whether <see cref="RowOf"/> would wait for the disk.</summary>
     private bool IsCold(Request.OfKey request, ReplicaWork work)
     {
-        // Sorted copies fill a new disk, which owns no keys yet, and one lookup serves many of them.
+        // Sorted copies are never deferred: they fill a disk that owns no keys yet, and one lookup serves many.
         if (work.IsSorted) return false;
         return !work.IsCopy && BallotToOverwrite(request) is { } replaced
             ? !_store.IsInMemoryToOverwrite(request.Key, replaced, request.Epoch)
@@ -538,8 +530,8 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>
-    /// The ballot of the row that the request may overwrite unread (rule R67); null if the row must be read. On a full
-    /// disk its revision decides whether an accept is refused, and the row of a busy key is needed for its ids.
+    /// The ballot of a row that the request may overwrite without reading it (rule R67); null if the row must be read.
+    /// A full disk needs the row's revision to decide on an accept, and a busy key needs its operation ids.
     /// </summary>
     private Ballot? BallotToOverwrite(Request.OfKey request)
     {
@@ -548,7 +540,7 @@ public sealed class Replica : IDisposable
         return accept.Replaces.IsNone ? accept.Ballot.Previous() : accept.Replaces;
     }
 
-    /// <summary>Whether a key without an unlocked value gets an entry that listings must examine.</summary>
+    /// <summary>Whether the key had no unlocked value, and now gets an entry that listings must examine.</summary>
     private static bool MayGainValue(Register? before, Register? after, long epoch) =>
         after?.Entry is { IsVacant: false } && !before.HasValueIn(epoch);
 

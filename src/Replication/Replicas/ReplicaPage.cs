@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>Reads a page of rows with their ballots, of a replica (rule R88) or of its snapshot (rule R82).</summary>
+/// <summary>Reads a page of rows with their ballots, from a replica (rule R88) or a snapshot (rule R82).</summary>
 internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
 {
     /// <summary>

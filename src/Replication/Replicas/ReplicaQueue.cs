@@ -14,7 +14,7 @@ internal readonly record struct ReplicaWork(
 {
     private const int Envelope = 256;
 
-    /// <summary>Whether the work is from catch-up: no proposer waits for it.</summary>
+    /// <summary>Whether the work comes from catch-up, so that no proposer is waiting for it.</summary>
     public bool IsCopy { get; init; }
 
     /// <summary>Whether the work is part of a bulk copy in key order.</summary>
@@ -39,8 +39,8 @@ internal readonly record struct ReplicaWork(
 internal sealed class ReplicaQueue(IWriterThread writer)
 {
     /// <summary>
-    /// Milliseconds for which the release of a transaction lock waits to share a commit with other work (rule R128). A
-    /// client's next request usually arrives within that time.
+    /// Milliseconds that the release of a transaction lock waits in order to share a commit with other work
+    /// (rule R128). A client's next request usually arrives within that time.
     /// </summary>
     private const int Linger = 2;
 
@@ -55,7 +55,7 @@ internal sealed class ReplicaQueue(IWriterThread writer)
     /// </summary>
     private bool _isWriterAsleep;
 
-    /// <summary>Some of the waiting work must be committed without delay.</summary>
+    /// <summary>Whether any of the waiting work must be committed without delay.</summary>
     private bool _isUrgent;
 
     public bool IsClosed { get; private set; }

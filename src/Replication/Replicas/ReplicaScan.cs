@@ -110,7 +110,7 @@ internal static class ReplicaScan
         {
             var keys = new KeySelection(side, Descending: false, ShowsSystem: false);
 
-            // Most spans leave out too many rows. Their keys alone show that, without reading a page of values.
+            // Most spans exclude too many rows. A scan of keys detects that without reading any values.
             if (Rows(store, runs, new(keys, Limits.PageKeys)).End is not null) return new(epoch, null);
             var request = new PeerRequest.Page(keys, Limits.PageKeys, PeerRequest.Page.MaxBytes) { WithEntries = true };
             var page = ReplicaPage.Read(snapshot, runs: null, request);

@@ -11,10 +11,10 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     /// </summary>
     internal const int MaxKept = 16;
 
-    /// <summary>The share of all callers without the admin role. The rest is reserved for backups by admins.</summary>
+    /// <summary>The most snapshots for all non-admin callers together. The rest are reserved for admins.</summary>
     internal const int MaxOfReaders = 12;
 
-    /// <summary>The share of one such caller, which leaves room for a backup with another read token.</summary>
+    /// <summary>The most snapshots for one non-admin token, which leaves room for other tokens.</summary>
     internal const int MaxOfOneReader = 4;
 
     /// <summary>

@@ -3,17 +3,15 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Brings rows into memory, so that no thread that other keys share waits for the disk (rule R158). A fetch only warms
-/// the caches: whatever needs the row reads it again afterward, and so sees every commit in between.
+/// Loads rows into memory, so that threads shared with other keys never wait for the disk (rule R158). A fetch only
+/// warms the caches: the caller reads the row again afterward, and so sees every commit in between.
 /// </summary>
 /// <param name="fail">See <see cref="Replica.Fail"/>.</param>
 /// <param name="offload">See <see cref="INodeEnvironment.Offload"/>.</param>
 internal sealed class RowFetcher(
     IAcceptorStore store, Action<Exception> fail, TimeProvider time, Action<Action> offload)
 {
-    /// <summary>
-    /// The most fetches that run in parallel. On a network disk with reads of 4 ms, that is 8,000 a second.
-    /// </summary>
+    /// <summary>The most parallel fetches. With 4 ms reads on a network disk, that is 8,000 per second.</summary>
     private const int Parallel = 32;
 
     /// <summary>The time limit of a fetch. By then, the operation that needed the row has usually given up.</summary>

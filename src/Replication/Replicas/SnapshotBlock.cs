@@ -10,8 +10,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Reads the next rows of a snapshot for their digest, and for the records of a backup (rule R140). Only entries with
-/// a lock or a history are decoded.
+/// Reads the next rows of a snapshot to compute their digest and, on request, their backup records (rule R140). Only
+/// entries with a lock or a history are decoded.
 /// </summary>
 internal sealed class SnapshotBlock(IRows snapshot, PeerRequest.Block request)
 {

@@ -63,10 +63,10 @@ internal sealed class DelayJudge(long minimum)
     /// <summary>Adds a sample and updates the verdict. Called once in each interval.</summary>
     /// <param name="delay">In microseconds; null if there was nothing to measure.</param>
     /// <param name="ofMajority">
-    /// The delay within which a majority stays; null if too few nodes are left to tell.
+    /// The longest delay in the fastest majority; null if too few nodes are left to form one.
     /// </param>
     /// <param name="explained">The part of the delay that the load explains.</param>
-    /// <param name="isSaturated">Whether the judging node is saturated, or the judged one is swamped.</param>
+    /// <param name="isSaturated">Whether the judging node is short of CPU, or the judged one is flooded.</param>
     public void Add(long? delay, long? ofMajority, long explained = 0, bool isSaturated = false)
     {
         _healthyFor++;
@@ -76,8 +76,8 @@ internal sealed class DelayJudge(long minimum)
         if (_ratios.Count == Window) _ratios.Dequeue();
         _slowInARow = ratio > 1 ? _slowInARow + 1 : 0;
 
-        // Of nodes that are all near their limit, the first to reach it has the whole queue. Its keys would only
-        // overload the next one. So such a sample can uphold a verdict, but does not count toward a new one.
+        // When all nodes are near their limit, the first to reach it gets the whole queue, and moving its keys would
+        // only overload the next. So such a sample can uphold a verdict, but does not count toward a new one.
         _ratios.Enqueue(isSaturated ? Math.Min(ratio, 1) : ratio);
 
         if (IsSlow)

@@ -9,10 +9,10 @@ namespace OrleansKv.Replication.SlowNodes;
 
 /// <summary>
 /// Samples how quickly the peers answer and how quickly this node's disk works, reports that to the peers, and keeps
-/// the <see cref="SlowVerdict"/> current (rule R157). All its times are fractions of <c>timing.suspicion</c>.
+/// the <see cref="SlowVerdict"/> current (rule R157). Its intervals and limits scale with <c>timing.suspicion</c>.
 /// </summary>
 /// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
-/// <param name="sampleSaturation">Whether this node has had little processor time to spare since the last call.</param>
+/// <param name="sampleSaturation">Whether this node has been short of CPU since the last call.</param>
 internal sealed class SlowNodeDetector(
     ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling,
     Func<bool> sampleSaturation, ILogger log)
@@ -24,7 +24,7 @@ internal sealed class SlowNodeDetector(
     private const long HarmlessAnswer = 50;
     private const long HarmlessRead = 5;
 
-    /// <summary>The ping delay from which load is no excuse, in thousandths of <c>timing.suspicion</c>.</summary>
+    /// <summary>The ping delay that load no longer excuses, in thousandths of <c>timing.suspicion</c>.</summary>
     private const long InexcusableAnswer = 750;
 
     /// <summary>
@@ -34,8 +34,8 @@ internal sealed class SlowNodeDetector(
     private const long HarmlessCommit = 500;
 
     /// <summary>
-    /// The microseconds that an idle disk is assumed to need, like a slow network volume. The only node that reads must
-    /// not lose its keys to disks that are no faster.
+    /// The latency assumed for a peer's idle disk, in microseconds: that of a slow network volume. Otherwise the only
+    /// node that is reading could lose its keys to peers whose disks are no faster.
     /// </summary>
     private const long AssumedDiskDelay = 12_500;
 
@@ -46,12 +46,13 @@ internal sealed class SlowNodeDetector(
     private const int CutOffAfter = 3;
 
     /// <summary>
-    /// After how many sampling intervals a scan counts as a read that hangs. Without clients, only scans read the disk.
+    /// Sampling intervals after which a scan counts as a hung read. Without clients, only scans read the disk.
     /// </summary>
     private const int ScanHangsAfter = 20;
 
     /// <summary>
-    /// How many open requests to the peers show a flood of calls, and for how many sampling intervals they count.
+    /// The number of pending requests to peers that indicates a flood of calls. The next constant is the number of
+    /// sampling intervals for which a flood is remembered.
     /// </summary>
     private const int Backlog = 192;
     private const int BacklogMemory = 10;
@@ -85,13 +86,13 @@ internal sealed class SlowNodeDetector(
         {
             lock (_gate) Sample();
             UpdateVerdict();
-            // What was forwarded before the verdict would otherwise wait until its deadline.
+            // Operations that were forwarded before the verdict would otherwise wait until their deadlines.
             foreach (var link in links.All.Where(cluster.Replicas.Avoids)) link.AbandonForwarded(Interval);
             await cluster.Clock.PauseAsync((int)Interval.TotalMilliseconds, cancellation);
         }
     }
 
-    /// <summary>Draws the verdict from the latest reports. Called after each sample and each pong.</summary>
+    /// <summary>Recomputes the verdict from the latest reports. Called after each sample and each pong.</summary>
     public void UpdateVerdict()
     {
         lock (_gate)
@@ -170,7 +171,7 @@ internal sealed class SlowNodeDetector(
             long? delay = delays.TryGetValue(peer, out var known) ? known : null;
             var usual = OfMajority(delays, without: peer);
 
-            // No load excuses a peer that is about to be suspected. Its keys would move at each loss of contact.
+            // Ignore load if the peer is about to be suspected. Otherwise its keys would move at each loss of contact.
             if (delay >= InexcusableAnswer * cluster.Timing.Suspicion) judge.Add(delay, usual);
             else judge.Add(delay, usual, _explained, isSaturated || swamped.Contains(peer));
         }

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Finds the groups of watches whose prefix matches a key. That takes one lookup for each distinct prefix length,
-/// however many watches there are. Not thread-safe.
+/// Finds the audiences (groups of watches) whose prefix matches a key. That takes one lookup for each distinct prefix
+/// length, however many watches there are. Not thread-safe.
 /// </summary>
 internal sealed class AudienceIndex(WatcherTurns turns)
 {

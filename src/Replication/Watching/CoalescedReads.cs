@@ -9,10 +9,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Shares reads between the watchers of a node (request coalescing). At most one read of a key is in progress,
-/// and all watchers share it unless they need a later one. Results are cached, first in, first out, so that fifty
-/// watchers cost one read. The reads of a key are linearizable and do not overlap, so their revisions never
-/// decrease.
+/// Shares reads between a node's watchers (request coalescing). At most one read of a key is in progress, and all
+/// watchers share it unless they need a later one. Results go into a FIFO cache, so fifty watchers cost one read. A
+/// key's reads are linearizable and do not overlap, so their revisions never decrease.
 /// </summary>
 /// <param name="settle">Reads one key.</param>
 /// <param name="lastChange">The change number that the replica assigned last.</param>
@@ -20,12 +19,12 @@ internal sealed class CoalescedReads(
     Func<Key, CancellationToken, Task<Entry?>> settle, Func<long> lastChange, CancellationToken stop)
     : IDisposable
 {
-    /// <summary>Cached results; a watcher that is further behind reads again.</summary>
+    /// <summary>The most cached results. A watcher that is further behind reads again.</summary>
     private const int MaxKept = 2048;
 
     private const long MaxKeptBytes = 32 * 1024 * 1024;
 
-    /// <summary>Reads in progress at a time, so that watchers leave capacity for clients.</summary>
+    /// <summary>The most concurrent reads, so that watchers leave capacity for clients.</summary>
     private const int Parallel = 64;
 
     private readonly SemaphoreSlim _free = new(Parallel);
@@ -35,9 +34,7 @@ internal sealed class CoalescedReads(
     private long _keptBytes;
     private long _ticket;
 
-    /// <summary>
-    /// The sequence number of the latest read. Any read with a higher ticket starts after this moment.
-    /// </summary>
+    /// <summary>The ticket, or sequence number, of the latest read. Any read with a higher one starts later.</summary>
     public long Ticket
     {
         get
@@ -145,8 +142,8 @@ internal sealed class CoalescedReads(
 }
 
 /// <summary>
-/// Reads the chosen entry of a key and settles what this replica holds: the entry that the replica held when the read
-/// started is either part of the result, or can no longer be chosen.
+/// Reads a key's chosen entry, and makes sure that the entry which this replica held at the start is decided: it is
+/// either reflected in the result, or can no longer be chosen.
 /// </summary>
 internal sealed class SettlingReader(KeyOperations store, Replica replica, ClusterContext cluster)
 {
@@ -179,8 +176,8 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     }
 
     /// <summary>
-    /// Returns once a majority has accepted the ballot of a peer's row or a higher one, or the peer has dropped the
-    /// row. No read that begins afterward shows an older entry (rule R142).
+    /// Waits until a majority has accepted the ballot of a peer's row or a higher one, or the peer has dropped the row.
+    /// No read that begins afterward returns an older entry (rule R142).
     /// </summary>
     public async Task SettleAsync(IReplicaLink peer, ChangedKey changed, CancellationToken cancellation)
     {

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// The revisions that one watcher has delivered, for the last keys: suppresses most duplicates. After a key is
-/// dropped, first in, first out, a revision may be delivered again, which clients must expect anyway.
+/// The revisions that one watcher has delivered for its most recent keys, used to suppress most duplicates. After a key
+/// is evicted (FIFO), a revision may be delivered again, which clients must expect anyway.
 /// </summary>
 internal sealed class DeliveredRevisions
 {

@@ -6,11 +6,11 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Remembers which watches of a group last delivered a key's current value, so that they can skip puts of the same
-/// value (rule R156). A key has one digest, and one bit for each watch. Forgetting is always safe: it costs one more
-/// event.
+/// Remembers which watches of a group have delivered a key's current value, so that they can skip renewals: puts of the
+/// same value (rule R156). A key has one digest, and one bit (a seat) for each watch. Forgetting is always safe: it
+/// costs one more event.
 /// </summary>
-/// <param name="allowsGaps">Whether a value stays held across revisions that were never examined.</param>
+/// <param name="allowsGaps">Whether to assume that revisions that were never examined had the same value.</param>
 internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allowsGaps)
 {
     /// <summary>
@@ -32,7 +32,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
     private readonly Stack<int> _freeSeats = new();
     private int _seats;
 
-    /// <returns>The bit index for a new watch, which has delivered no value yet.</returns>
+    /// <returns>The seat (bit index) of a new watch, which has delivered no value yet.</returns>
     public int Join()
     {
         lock (_gate) return _freeSeats.TryPop(out var seat) ? seat : _seats++;
@@ -78,7 +78,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
             var holders = Examine(key, print, entry.Revision);
             if (holders is null)
             {
-                // Whoever holds the previous value must be sent the next one, even if that is the same again.
+                // Watches that hold the previous value must get the next put, even if it restores that value.
                 Drop(key);
                 if (print is not { } value || _keys.Count >= MaxKeys) return true;
                 _keys[key] = holders = new(value) { FirstRevision = entry.Revision, Revision = entry.Revision };
@@ -105,7 +105,7 @@ internal sealed class DeliveredValues(DeliveredValues.Budget budget, bool allows
     private Holders? Examine(Key key, ValuePrint? value, long revision)
     {
         if (HoldersOf(key, value) is not { } holders) return null;
-        // A revision in a gap may have had another value, and a client that is sent no values may have read that one.
+        // A revision in a gap may have had another value, which a client that gets no values may have read itself.
         var leavesGap = revision < holders.FirstRevision || revision > holders.Revision + 1;
         if (leavesGap && !allowsGaps) return null;
         holders.Revision = Math.Max(holders.Revision, revision);

@@ -6,8 +6,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Turns the entries that a watch of histories reads into the revisions that it has not delivered, and reports those
-/// that are not kept (rule R139). For a key that it does not remember, it goes back to the beginning of the watch.
+/// Turns the entries that a history watch reads into events for its undelivered revisions, and reports gaps where
+/// revisions were not kept (rule R139). For a key that it does not remember, it starts from when the watch began.
 /// </summary>
 internal sealed class RevisionTrail
 {
@@ -39,7 +39,7 @@ internal sealed class RevisionTrail
     /// The events for an entry's undelivered revisions, oldest first and without tokens. <see cref="Position"/>
     /// advances as they are enumerated.
     /// </summary>
-    /// <param name="history">What a reader may see of the entry.</param>
+    /// <param name="history">The part of the entry's history that a reader may see.</param>
     public IEnumerable<WatchEvent> EventsOf(Key key, Entry entry, EntryHistory history)
     {
         var hash = HashOf(key);

@@ -3,11 +3,11 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Watching;
 
-/// <summary>The part of a token that only a watch of histories has (rule R139).</summary>
+/// <summary>The part of a watch token that only a history watch has (rule R139).</summary>
 /// <remarks>
 /// Without the marks, every resume would repeat all kept revisions, and only clients could find gaps.
 /// </remarks>
-/// <param name="From">The earliest time of the store when the watch began, in Unix milliseconds.</param>
+/// <param name="From">A lower bound on the store's time when the watch began, in Unix milliseconds.</param>
 /// <param name="Marks">The revisions that were delivered last, by the hashes of their keys; the newest is last.</param>
 internal sealed record TrailPosition(long From, ImmutableArray<(ulong Key, long Revision)> Marks)
 {

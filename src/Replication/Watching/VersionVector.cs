@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// The position of a watch: a change number for every node. What the node stored up to there is covered by the
-/// delivered events. A missing node is at 0.
+/// The position of a watch: a change number for every node. The delivered events cover everything that the node stored
+/// up to that number. A missing node is at 0.
 /// </summary>
 internal sealed record VersionVector(ImmutableSortedDictionary<NodeId, long> Changes)
 {

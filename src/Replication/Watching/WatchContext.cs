@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 
-/// <summary>What the watchers of a node share.</summary>
+/// <summary>The services that all watchers of a node share.</summary>
 internal sealed record WatchContext(
     Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister,
     WatcherTurns Turns)
@@ -18,7 +18,7 @@ internal sealed record WatchContext(
     /// </summary>
     public SemaphoreSlim Pages { get; } = new(32);
 
-    /// <summary>Reads a key. Thousands may wait for the same read, so they continue in turns (rule R155).</summary>
+    /// <summary>Reads a key. Thousands of watchers may share the read, so they resume in batches (rule R155).</summary>
     /// <inheritdoc cref="CoalescedReads.ReadAsync" path="/param"/>
     public async ValueTask<Entry?> ReadAsync(Key key, long change, long ticket, CancellationToken cancellation)
     {

@@ -11,7 +11,7 @@ internal sealed class WatchCursor
     private readonly WatchContext _context;
     private readonly DeliveredRevisions _delivered = new();
 
-    /// <summary>Tracks the delivered revisions of a watch of histories; null in an ordinary watch.</summary>
+    /// <summary>Tracks the delivered revisions of a history watch; null in an ordinary watch.</summary>
     private RevisionTrail? _trail;
 
     /// <summary>How many times the store's time had jumped backward at the start or the last resync.</summary>
@@ -32,7 +32,7 @@ internal sealed class WatchCursor
         StaleUpTo = context.Reads.Ticket;
         var isNew = query.Token is null;
         _stepsBack = Cluster.Steps.StepsBack;
-        // The token of an ordinary watch does not say when that began.
+        // An ordinary watch's token has no start time, so a history watch that resumes from one starts at time 0.
         if (query.History) _trail = isNew ? TrailFromNow() : new(start.Trail ?? new(From: 0, []));
         _watermarksAfter = isNew ? context.Feed.WatermarkNumber : long.MaxValue;
     }
@@ -67,8 +67,8 @@ internal sealed class WatchCursor
     private ClusterContext Cluster => _context.Cluster;
 
     /// <summary>
-    /// Whether the clocks were set back during a watch of histories. New revisions could then look older than the
-    /// watch, and be skipped (rule R152).
+    /// Whether the clocks were set back during a history watch. New revisions could then look older than the watch, and
+    /// be skipped (rule R152).
     /// </summary>
     private bool SpansAStepBack => _trail is not null && (_stepsBack != Cluster.Steps.StepsBack
         || FutureTimes.IsAhead(_trail.Position.From, Cluster.StoreTime.Median.Latest));
@@ -78,7 +78,7 @@ internal sealed class WatchCursor
     /// </summary>
     private DeliveredValues? Values => Subscription.Audience.Values;
 
-    /// <summary>Makes a watch of histories begin after this revision of the key.</summary>
+    /// <summary>Makes a history watch begin after this revision of the key.</summary>
     public void Skip(Key key, long revision) => _trail?.Skip(key, revision);
 
     /// <summary>Notes whether the last page came from the recent changes of the feed, or the watch is behind.</summary>
@@ -106,14 +106,14 @@ internal sealed class WatchCursor
     }
 
     /// <summary>
-    /// Whether the entry must be delivered. An entry from before the delivered clear must not, nor a skipped renewal.
+    /// Whether to deliver the entry: false for duplicates, skipped renewals, and entries older than a delivered clear.
     /// </summary>
     public bool MustDeliver(Key key, Entry entry) =>
         _trail is null && entry.Epoch >= ClearEpochs.Of(key, Token.Epoch) && _delivered.TryAdd(key, entry.Revision)
         && Values?.TryAdd(Subscription.Seat, key, entry) != false;
 
     /// <summary>
-    /// The events of an entry in a watch of histories. Their tokens have not passed the key, so a watch that resumes
+    /// The events for an entry in a history watch. Their tokens do not advance past the key, so a watch that resumes
     /// between them reads it again (rule R139).
     /// </summary>
     /// <param name="after">The previous key of the snapshot in progress; null outside a snapshot.</param>
@@ -144,10 +144,10 @@ internal sealed class WatchCursor
             Token = Token with { Positions = Token.Positions.With(peer.Node, change) };
     }
 
-    /// <returns>The clear to deliver before an entry of this clear epoch; null when it was delivered.</returns>
+    /// <returns>The clear event that must precede an entry of this epoch; null if already delivered.</returns>
     public async ValueTask<WatchEvent?> ClearBeforeAsync(long epoch, CancellationToken cancellation)
     {
-        // No clear concerns the keys of an application (rule R61).
+        // A clear does not affect the keys of an application (rule R61).
         if (epoch <= Token.Epoch || Interest.IsOfApplication) return null;
 
         // Until a majority has stored the clear, a read could still return keys that the watch reported as gone.

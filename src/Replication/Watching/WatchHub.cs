@@ -8,7 +8,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 
-/// <summary>The watches of a node, based on its own replica.</summary>
+/// <summary>Opens and serves a node's watches, which follow the changes of its own replica.</summary>
 public sealed class WatchHub : IWatchable, IDisposable
 {
     /// <summary>
@@ -32,7 +32,7 @@ public sealed class WatchHub : IWatchable, IDisposable
     private volatile int _stalledTicks;
 
     /// <param name="configuration">
-    /// The configuration of the cluster; null while this node has no vote, or is filling.
+    /// The cluster's configuration; null while this node has no vote, or its new disk is still catching up.
     /// </param>
     /// <param name="isStalled">Whether no change can arrive: there is no majority, or the disk hangs.</param>
     internal WatchHub(
@@ -83,7 +83,7 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         _stalledTicks = IsStalled() ? _stalledTicks + 1 : 0;
         if (_stalledTicks > Patience) Interlocked.Exchange(ref _interruption, new()).Cancel();
-        // A full replica stores no value that would wake its watchers: they must turn to the peers (rule R142).
+        // A full replica stores no values that would wake its watchers, so wake them to follow the peers (rule R142).
         if (_context.Peers.Needed.Length > 0) _context.Feed.WakeAll();
         _context.Feed.Backlog.Tick();
     }
@@ -173,7 +173,7 @@ public sealed class WatchHub : IWatchable, IDisposable
 
     private WatchToken StartNow(ClusterConfiguration configuration, bool snapshot)
     {
-        // In this order: an event after these positions is not covered by a clear up to this epoch.
+        // Read the positions first, so that no event after them is covered by a clear up to this epoch.
         var (positions, epoch) = (_context.Feed.Now(), _replica.Store.State.Epoch);
         return new(
             configuration.ClusterId, configuration.ConfigurationEpoch, epoch, positions,

@@ -23,8 +23,8 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     private const int ReleasePause = 10;
 
     /// <summary>
-    /// Delivers every key with the prefix, after the key at which the token was interrupted. The changes are delivered
-    /// between the pages: a snapshot may take longer than tombstones are kept.
+    /// Delivers every key with the prefix, starting after the token's last key. Changes are delivered between pages,
+    /// because a snapshot may take longer than tombstones are kept.
     /// </summary>
     public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -52,7 +52,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
                     if (entry is not null && (entry.IsTombstone || context.Cluster.StoreTime.IsDue(entry)))
                         entry = null;
 
-                    // The token of a clear must not be past the key yet, or a watch that resumes there would skip it.
+                    // The clear event's token must not be past the key yet, or a resumed watch would skip the key.
                     if (entry is not null && await cursor.ClearBeforeAsync(entry.Epoch, cancellation) is { } clear)
                         yield return clear;
                     var done = cursor.Token.After;

@@ -20,8 +20,7 @@ internal sealed record WatchToken(
     private const int LongestText = 3 * Limits.KeyBytes;
 
     /// <summary>
-    /// The additional position of a watch of histories. Null for an ordinary watch, whose token older releases can
-    /// read.
+    /// The additional position of a history watch. Null for an ordinary watch, whose token older releases can read.
     /// </summary>
     public TrailPosition? Trail { get; init; }
 

@@ -3,8 +3,8 @@ using System.Threading.Channels;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// Lets the watchers that have work continue a few at a time, in order of arrival (rule R155). Released together, ten
-/// thousand would fill the thread pool's queue, and the pings behind them would make a healthy node look lost.
+/// Resumes the watchers that have work a few at a time, in order of arrival (rule R155). Ten thousand resumed together
+/// would fill the thread pool's queue, and the pings behind them would make a healthy node look down.
 /// </summary>
 /// <remarks>
 /// Unlike a semaphore, this does not wait for a watcher to finish, so one that blocks delays no other.
@@ -21,7 +21,7 @@ internal sealed class WatcherTurns
     private readonly Channel<Turn> _waiting = Channel.CreateUnbounded<Turn>();
     private long _requested;
 
-    /// <summary>How often a watcher has been woken.</summary>
+    /// <summary>The total number of watcher wake-ups.</summary>
     public long Requested => Volatile.Read(ref _requested);
 
     public Task NextAsync()

@@ -10,8 +10,8 @@ internal sealed class Watermarks
     private const int Capacity = 32;
 
     /// <summary>
-    /// The spacing of kept watermarks, in milliseconds. One that comes sooner replaces the last, so that the list
-    /// reaches back several seconds.
+    /// The minimum spacing of watermarks, in milliseconds. A watermark that comes sooner replaces the last one, so that
+    /// the list reaches back several seconds.
     /// </summary>
     private const int MinInterval = 200;
 

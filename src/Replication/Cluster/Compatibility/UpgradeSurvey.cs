@@ -3,8 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>
-/// What a node has found out about the releases of the voters, itself among them, and whether its disk may leave the
-/// feature level of an older release (rule R146). It has no I/O.
+/// What a node knows about the releases of all voters, including itself. Decides, without I/O, whether its disk may
+/// leave the feature level of an older release (rule R146).
 /// </summary>
 /// <param name="Upgraded">Nodes that refuse older programs: they run this release, or are at its level.</param>
 /// <param name="Absent">Nodes that do not answer.</param>
@@ -17,7 +17,7 @@ internal sealed record UpgradeSurvey(NodeSet Upgraded, NodeSet Absent, NodeSet W
     /// </summary>
     public bool Permits(Quorum quorum)
     {
-        // One of two voters replaces the disk of the other alone, and needs its vote for that.
+        // With two voters, the survivor replaces the other's disk alone, and must be able to vote to do so.
         if (quorum is { IsJoint: false, Members.Count: 2 } && (quorum.Members & WithoutDisk).Count == 1)
             return !(quorum.Members & Upgraded).IsEmpty;
         // New voters that are gone are not waited for: only old voters with a vote can cancel the change.

@@ -5,9 +5,9 @@ namespace OrleansKv.Replication.Operations.Context;
 public static class Awaiting
 {
     /// <summary>
-    /// Continues without returning to the scheduler of a grain, which costs three allocations and which thread-safe
-    /// code does not need. Unlike <c>ConfigureAwait(false)</c> it keeps a synchronization context, by which the
-    /// simulation orders everything that runs.
+    /// Awaits a task without returning to the grain's scheduler, which costs three allocations and is unnecessary for
+    /// thread-safe code. Unlike <c>ConfigureAwait(false)</c>, this keeps the synchronization context through which the
+    /// simulation orders all work.
     /// </summary>
     public static ConfiguredTaskAwaitable<T> OffScheduler<T>(this Task<T> task) =>
         task.ConfigureAwait(SynchronizationContext.Current is not null);

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations.Context;
 /// </summary>
 public sealed record ClusterContext
 {
-    /// <param name="seed">The seed of the back-offs.</param>
+    /// <param name="seed">The seed for random back-offs.</param>
     public ClusterContext(
         INodeState node, IReplicaLinks links, ITermSource terms, OperationIdAllocator ids, ReplicationTiming timing,
         TimeProvider time, int seed, ParkedTerms parked, DroppedIds droppedIds)
@@ -110,7 +110,7 @@ public sealed record ClusterContext
     /// </summary>
     internal RetryLogCopy RetryLog { get; }
 
-    /// <summary>A context whose rounds count by another quorum, or use other links.</summary>
+    /// <summary>Derives a context whose rounds use another quorum or other links.</summary>
     internal ClusterContext With(IReplicaLinks links, ITermSource terms, INodeState node)
     {
         var replicas = new ReplicaSet(links, terms, node, Clock);

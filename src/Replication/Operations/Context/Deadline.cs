@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>When an operation must end. It is valid in this process only: a peer is sent a time of day.</summary>
-/// <param name="Milliseconds">On <see cref="OperationClock.Now"/>.</param>
+/// <summary>When an operation must end. Valid in this process only; peers are sent a time of day instead.</summary>
+/// <param name="Milliseconds">The time on the clock of <see cref="OperationClock.Now"/>.</param>
 public readonly record struct Deadline(long Milliseconds)
 {
     public Deadline NotBefore(Deadline other) => Milliseconds >= other.Milliseconds ? this : other;

@@ -1,8 +1,8 @@
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// The share of <see cref="ClusterContext.LargeReads"/> that one get or transaction holds. The size of its values was
-/// not known when the read was admitted.
+/// The part of the <see cref="ClusterContext.LargeReads"/> memory budget that one get or transaction holds. It is
+/// charged as values arrive, because their sizes are unknown when the read is admitted.
 /// </summary>
 internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposable
 {
@@ -20,8 +20,8 @@ internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposab
     public bool IsRefused { get; private set; }
 
     /// <summary>
-    /// Notes a value. Once the values are no longer small, the read is charged as if all its keys had the largest.
-    /// Reads that were charged key by key could each get a part of the budget, and none enough.
+    /// Accounts for a value. Once the values are no longer small, the read is charged as if every key had the largest
+    /// value. If reads were charged key by key, each could hold part of the budget and none could finish.
     /// </summary>
     public bool TryHold(Value? value)
     {

@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Slots;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>The executions of transactions that this node has open, and how the earlier ones ended.</summary>
+/// <summary>Tracks this node's running executions (tries at committing transactions), and counts outcomes.</summary>
 internal sealed class OpenExecutions
 {
     private readonly ConcurrentDictionary<SlotExecution, Action> _wounds = new();

@@ -14,15 +14,15 @@ namespace OrleansKv.Replication.Operations.Context;
 internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
 {
     /// <summary>
-    /// How long a confirmed copy may be used, and so how long a change of the policies waits for a silent node. Not
-    /// an option, because all nodes must agree on it.
+    /// How long a confirmed copy may be used, and therefore how long a policy change waits for an unresponsive node.
+    /// Not configurable, because all nodes must agree on it.
     /// </summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
     private volatile Copy _copy = new(PolicyTable.Empty, time.GetTimestamp(), ConfirmedAt: null);
 
-    /// <summary>The newest policies that are known to be chosen, however old the lease is.</summary>
+    /// <summary>The newest policies that are known to be chosen, even if the lease has expired.</summary>
     public PolicyTable Last => _copy.Table;
 
     /// <summary>For how long this node has known that <see cref="Last"/> is chosen.</summary>
@@ -34,7 +34,7 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
     /// <summary>Whether a replica has reported a newer version, which may be chosen.</summary>
     public bool IsOutdated => replicas.Links.Any(link => link.Policies?.Stored > Last.Version);
 
-    /// <summary>The operations that wait for the next read.</summary>
+    /// <summary>The operations that are waiting for the next read of the policies.</summary>
     public Lanes<Key, Waiter> Waiting { get; } = new();
 
     /// <summary>Stores chosen policies, and renews the lease. An older version never replaces a newer one.</summary>
@@ -50,7 +50,7 @@ internal sealed class PolicyCopy(ReplicaSet replicas, TimeProvider time)
     }
 
     /// <summary>
-    /// Extends the lease to the latest moment after which a majority was seen without newer policies.
+    /// Renews the lease from the latest time at which a majority is known to have had no newer policies.
     /// </summary>
     /// <returns><see cref="Current"/>.</returns>
     public PolicyTable? Renew()

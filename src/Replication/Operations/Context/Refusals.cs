@@ -2,7 +2,7 @@ using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>Why this node cannot carry out an operation. A reason that does not apply is null.</summary>
+/// <summary>The reasons for which this node rejects operations. A reason that does not apply now is null.</summary>
 public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 {
     internal const string NoAnswer = "No majority of the replicas answered in time.";

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>Single requests to one replica, for background work.</summary>
+/// <summary>Helpers with which background work sends one request to one replica.</summary>
 internal static class ReplicaLinkExtensions
 {
     private static readonly PeerReply TooLate = new PeerReply.Unreachable("The replica did not answer in time.");

@@ -18,7 +18,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     private volatile VoterLinks? _voters;
     private volatile SlowVerdict _verdict = SlowVerdict.None;
 
-    /// <summary>The quorum of the current configuration. A round must read it once only.</summary>
+    /// <summary>The current configuration's quorum. A round must read it only once, since it may change.</summary>
     public Quorum Quorum => terms.Quorum;
 
     /// <summary>
@@ -46,7 +46,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     /// <inheritdoc cref="SlowVerdict.Slow"/>
     internal NodeSet Slow => _verdict.Slow;
 
-    /// <summary>The voters that answer, but should not act for other nodes: they are slow, or cut off.</summary>
+    /// <summary>The voters that respond, but should not act for other nodes because they are slow or cut off.</summary>
     internal NodeSet Unfit => _verdict.Slow | _verdict.CutOff;
 
     /// <summary>The slow peers, unless a majority needs one of them. Reads treat them as unreachable.</summary>
@@ -78,8 +78,8 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
         return nodes;
     }
 
-    /// <summary>This node, and as few voting peers as make a quorum with it; slow ones only if need be.</summary>
-    /// <param name="turn">Not negative; it decides which peers are tried first.</param>
+    /// <summary>Picks this node and the fewest voting peers that complete a quorum, avoiding slow peers.</summary>
+    /// <param name="turn">A non-negative number that rotates the choice of peers.</param>
     /// <returns>Null if this node has no vote, or too few peers are usable.</returns>
     internal NodeSet? SmallestQuorum(Quorum quorum, Func<IReplicaLink, bool> isUsable, int turn)
     {
@@ -96,10 +96,10 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     }
 
     /// <summary>
-    /// Pauses, and then waits for a majority: a broken stream is often back within moments, and waiting longer is of no
-    /// use.
+    /// Waits briefly for a majority to become reachable. A broken stream is often back within moments; a longer wait
+    /// would not help.
     /// </summary>
-    /// <returns>Whether one is reachable now.</returns>
+    /// <returns>Whether a majority is reachable now.</returns>
     internal async Task<bool> AwaitMajorityAsync(Deadline deadline)
     {
         for (var waited = 0; waited < MajorityTimeout || node.IsSwitching; waited += MajorityPause)

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>A node's source of random numbers, as for back-offs. One seed reproduces them all. Thread-safe.</summary>
+/// <summary>A node's thread-safe source of random numbers, such as back-offs, reproducible from one seed.</summary>
 public sealed class Seeds(int seed) : Random(seed)
 {
     private readonly Lock _gate = new();

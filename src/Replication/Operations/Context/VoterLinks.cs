@@ -5,7 +5,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>The links that one quorum needs, out of those to all nodes of the cluster file.</summary>
+/// <summary>The links to the voters of one quorum, selected from the links to all nodes in the cluster file.</summary>
 internal sealed class VoterLinks
 {
     private readonly ImmutableArray<IReplicaLink> _listed;

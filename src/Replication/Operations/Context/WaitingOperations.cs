@@ -1,13 +1,13 @@
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// Bounds what is waiting at all proposers of this process together, in number and bytes: each key has its own
-/// bound, but the number of keys has none.
+/// Bounds the number and total size of the operations waiting at all proposers of this process. Each key has its own
+/// bound, but the number of keys is unlimited.
 /// </summary>
 public sealed class WaitingOperations(
     int most = Limits.WaitingOperations, long mostBytes = Limits.WaitingBytes)
 {
-    /// <summary>Bytes of an operation without its value: queue node, task, share of a timer.</summary>
+    /// <summary>Overhead bytes per operation: its queue node, its task and its share of a timer.</summary>
     private const int OfOperation = 512;
 
     private long _bytes;
@@ -17,7 +17,7 @@ public sealed class WaitingOperations(
 
     /// <summary>Reserves room for one waiting operation.</summary>
     /// <param name="valueBytes">The size of its value.</param>
-    /// <returns>False if there is no room; otherwise it must leave exactly once.</returns>
+    /// <returns>False if there is no room. After true, call <see cref="Leave"/> exactly once.</returns>
     public bool TryEnter(int valueBytes)
     {
         var count = Interlocked.Increment(ref _count);

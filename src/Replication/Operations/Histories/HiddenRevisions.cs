@@ -14,11 +14,11 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
     /// <summary>Keys that are trimmed together. A page also ends early when it is large.</summary>
     private const int Parallel = 256;
 
-    /// <summary>Tries of one page: a trim can lose to the owner of its key, which trims it too.</summary>
+    /// <summary>Attempts per page. A trim can lose a race with the key's owner, which also trims the key.</summary>
     private const int Tries = 3;
 
     /// <summary>Trims the hidden revisions of all keys with a prefix.</summary>
-    /// <returns>False if no majority answered: some may be left.</returns>
+    /// <returns>False if no majority answered, so that some hidden revisions may remain.</returns>
     public async Task<bool> TrimAsync(string prefix)
     {
         var query = new ListQuery(prefix, null, Limits.PageKeys);
@@ -41,7 +41,7 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
     {
         foreach (var chunk in page.Keys.Where(listed => listed.History.HasHiddenPast).Chunk(Parallel))
         {
-            // Another edit may have ended meanwhile, and what its policy keeps must stay.
+            // Reread the policies: another edit may have finished meanwhile, and what it keeps must not be trimmed.
             if (await cluster.GetPoliciesAsync(cluster.Clock.Deadline) is not { } policies) return false;
             var trim = new LockStep.Trim(Purges: false, cluster.StoreTime.Median.Earliest);
             var ends = await Task.WhenAll(chunk.Select(listed => operations.TryStepAsync(

@@ -36,7 +36,7 @@ internal sealed class KeyHistories(
         {
             var scanning = scan.NextPresentAsync(rest, query.Limit, PeerRequest.Page.MaxBytes);
             if (await scanning.WaitAsync(cancellationToken) is not { } candidates) break;
-            // A page of deleted keys that were skipped names no key that a cursor could.
+            // If the page only skipped deleted keys, it has no key to use as a cursor, so keep scanning.
             if (candidates is { Last: null, Rest: { } more }) rest = more;
             else return await PageAsync(candidates, query.Limit, policies).WaitAsync(cancellationToken);
         }
@@ -135,7 +135,7 @@ internal sealed class KeyHistories(
     }
 
     /// <summary>Converts an entry to the history that a client may see, newest revision first.</summary>
-    /// <param name="isListed">The page may be one of a backup, which needs the encoded history.</param>
+    /// <param name="isListed">True for a listing, which may be a backup and need the encoded history.</param>
     private KeyHistory HistoryOf(Key key, Entry? entry, PolicyTable policies, bool isListed)
     {
         var policy = policies.RuleOf(key);

@@ -9,16 +9,16 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// </summary>
 internal static class StaleReplicas
 {
-    /// <summary>Milliseconds between two looks at a replica that is behind: usually its accept is in flight.</summary>
+    /// <summary>Milliseconds between checks of a lagging replica, whose accept is usually still in flight.</summary>
     private static readonly int[] Pauses = [5, 20, 75, 300, 600];
 
     /// <summary>
-    /// How many of the pauses a full replica gets. It has probably refused the entry, and must not slow down each step
-    /// of a purge.
+    /// How many of the pauses apply to a replica with a full disk. It has probably rejected the entry, and must not
+    /// slow down every step of a purge.
     /// </summary>
     private const int PausesIfFull = 3;
 
-    /// <returns>The voters that do not answer, or hold an older entry of one of the keys than a majority.</returns>
+    /// <returns>The voters that do not answer, or whose entry for any key is older than a majority's.</returns>
     public static async Task<IReadOnlyList<NodeId>> FindAsync(ClusterContext cluster, IReadOnlyList<Key> keys)
     {
         var quorum = cluster.Replicas.Quorum;
@@ -36,7 +36,7 @@ internal static class StaleReplicas
 
         NodeSet NodesWhere(Func<int, bool> holds) => NodeSet.Of(links.Where((_, i) => holds(i)).Select(l => l.Node));
 
-        // A replica that is silent now may have been one of the majority.
+        // A replica that does not answer may have been part of the majority, so count it as up to date.
         Ballot HighestOfMajority(int key) => first.Select(held => held?[key].Accepted ?? Ballot.None)
             .Where(ballot => quorum.IsMet(NodesWhere(link => !(first[link]?[key].Accepted < ballot))))
             .Append(Ballot.None).Max();

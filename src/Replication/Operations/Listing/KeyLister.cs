@@ -5,8 +5,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
-/// Lists and counts keys: a majority reports its keys, so every previously chosen key is among them. What their
-/// ballots do not prove (rule R88) is then read key by key.
+/// Lists and counts keys. A majority reports its keys, so every previously chosen key is among them. Keys whose ballots
+/// do not prove a chosen entry (rule R88) are then read one by one.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
 public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>> read)
@@ -38,9 +38,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     internal SharedPages Pages => field ??= new(cluster.Time, Scan.NextPresentAsync);
 
     /// <summary>
-    /// Lists or counts one page of keys. A page ends early rather than late: if it takes half the time of an operation
-    /// it may be short or even empty, and where values are large it holds <see cref="Limits.PageBytes"/> and little
-    /// more. Its cursor says where to continue.
+    /// Lists or counts one page of keys. A page ends early after half the operation timeout, even if it is empty, or
+    /// once its values reach <see cref="Limits.PageBytes"/>. Its cursor says where to continue.
     /// </summary>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
@@ -53,7 +52,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         {
             if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
             if (await FillAsync(page, candidates, cancellation) is { } ended) return ended;
-            // Other workers took what was there. A queue is empty only if nothing has been added meanwhile.
+            // Other workers took all the keys found. Scan again, because new keys may have been queued meanwhile.
             if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
             if (page.TakeCensusTurn() && await QuorumPage.TryCountAllAsync(cluster, KeySelection.Of(query)) is { } all)
@@ -103,7 +102,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     }
 
     /// <summary>A page of a listing or a count while it is being filled.</summary>
-    /// <param name="enough">When it ends, on <see cref="OperationClock.Now"/>.</param>
+    /// <param name="enough">When to stop filling the page, by <see cref="OperationClock.Now"/>.</param>
     private sealed class Page(ListQuery query, long enough)
     {
         private readonly List<ListedKey> _found = [];
@@ -122,8 +121,8 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         public long Count { get; set; }
 
         /// <summary>
-        /// The number of keys that the next digest of a count may cover. A count begins with one page, because the
-        /// replicas' running totals may then spare it the rest. A count that continues from a cursor cannot use them.
+        /// How many keys the next digest of a count may cover. A count starts with one page, because the replicas'
+        /// running totals may make the rest unnecessary. A count that resumes from a cursor cannot use those totals.
         /// </summary>
         public int Digested { get; set; } = query.After is null ? Limits.PageKeys : PeerRequest.Count.MaxValues;
 
@@ -131,7 +130,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         public int Reads { get; private set; } = ParallelLarge;
 
         /// <summary>
-        /// How many candidates to take next: those that the page lacks, and one more for each that was absent.
+        /// How many candidates to take next: as many as the page still needs, plus one for each that proved absent.
         /// </summary>
         public int Wanted => IsCount ? int.MaxValue : query.Limit - _found.Count + _absent;
 

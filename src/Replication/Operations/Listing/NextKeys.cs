@@ -6,8 +6,8 @@ namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
 /// Gives the workers of a queue different keys, so that they do not all compete for the first one. One node hands out
-/// the keys of a range, and callers that wait together share one scan. Nothing depends on it but speed: a key belongs
-/// to the worker that deletes it.
+/// the keys of a range, and concurrent callers share one scan. This affects only speed: a key belongs to the worker
+/// that deletes it.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
 internal sealed class NextKeys(
@@ -21,17 +21,17 @@ internal sealed class NextKeys(
     /// </summary>
     private const int MaxTries = 4;
 
-    /// <summary>Rows that a scan asks for beyond those it needs: they are being deleted by other workers.</summary>
+    /// <summary>Extra rows that a scan requests, to allow for keys that other workers are deleting.</summary>
     private const int InProgress = 64;
 
     private readonly Lock _gate = new();
 
-    /// <summary>The callers that wait for the next scan of each range for which one is in progress.</summary>
+    /// <summary>For each range that is being scanned, the callers that are waiting for the next scan.</summary>
     private readonly Dictionary<KeySelection, Queue<TaskCompletionSource<Key?>>> _waiting = [];
 
     /// <summary>
-    /// The keys handed out within the lease: bounded by the rate of requests. An offer counts only for ranges with the
-    /// same start, because the workers of a wider range may leave the key alone.
+    /// The reservations whose leases are running; the request rate bounds their number. A reservation applies only to
+    /// ranges with the same start, because the workers of a wider range may leave the key alone.
     /// </summary>
     private readonly Dictionary<(string From, Key Key), Offer> _offers = [];
     private readonly Queue<((string From, Key Key) Key, long Until)> _ending = new();
@@ -45,7 +45,7 @@ internal sealed class NextKeys(
             if (result is ReadResult.Found found) return new([new(key, found)], key.Text);
             if (result is ReadResult.Unavailable lost) return new([], null, lost.Reason);
         }
-        // Only a listing can tell that there is no key.
+        // Only a listing can prove that the queue is empty.
         return await lister.RunAsync(query with { Limit = 1 }, cancellation);
     }
 

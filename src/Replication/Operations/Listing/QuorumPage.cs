@@ -6,7 +6,7 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
-/// Proves a page of a listing or a count in one round trip to the rest of a majority (rule R88). If one of these
+/// Proves a page of a listing or a count with one round trip to the smallest majority (rule R88). If one of its
 /// replicas lags, the other voters are asked too, and any majority that agrees is proof.
 /// </summary>
 internal static class QuorumPage
@@ -15,17 +15,17 @@ internal static class QuorumPage
     internal const int FewKeys = 32;
 
     /// <summary>
-    /// How often the totals of the replicas are compared. In a busy store they agree only between writes.
+    /// How many times the replicas' totals are compared. In a busy store they agree only between writes.
     /// </summary>
     private const int CensusTries = 8;
 
-    /// <summary>The rate at which even a busy peer reads rows. It determines when other peers are asked too.</summary>
+    /// <summary>A read rate that even a busy peer achieves. It sets the delay before more peers are asked.</summary>
     private const int RowsPerMillisecond = 10;
 
     /// <summary>Reads a page of rows from a majority, with the entries on which that majority agrees.</summary>
-    /// <param name="values">Each replica stops after so many rows with a value.</param>
+    /// <param name="values">Each replica stops after this many rows with a value.</param>
     /// <param name="bytes">Each replica also stops once its page has this size.</param>
-    /// <returns>Null if no majority in one clear epoch has answered: ask for keys alone.</returns>
+    /// <returns>Null if no majority answered in the same clear epoch; the caller then scans only keys.</returns>
     public static async Task<CandidatePage?> TryReadAsync(
         ClusterContext cluster, KeySelection keys, int values, int bytes)
     {
@@ -52,9 +52,9 @@ internal static class QuorumPage
         }
     }
 
-    /// <summary>Counts the keys that have a value, if a majority has the same ones, and names the other rows.</summary>
-    /// <param name="values">The most to count. Where the replicas differ, fewer are tried.</param>
-    /// <returns>Null if they differ within the next page, or did not answer: ask for the keys.</returns>
+    /// <summary>Counts the keys with a value if a majority agrees on them; other rows become candidates.</summary>
+    /// <param name="values">The most keys to count. If the replicas differ, smaller ranges are tried.</param>
+    /// <returns>Null if the replicas differ within the next page or did not answer; the caller then scans.</returns>
     public static async Task<CandidatePage?> TryCountAsync(ClusterContext cluster, KeySelection keys, int values)
     {
         for (; values >= Limits.PageKeys; values /= 4)
@@ -68,7 +68,7 @@ internal static class QuorumPage
         return null;
     }
 
-    /// <summary>Counts a range that has nearly all ordinary keys, without reading them (rule R129).</summary>
+    /// <summary>Counts a range that holds nearly all ordinary keys, without reading them (rule R129).</summary>
     /// <returns>Null if no majority has equal totals and no locked key: count page by page.</returns>
     public static async Task<long?> TryCountAllAsync(ClusterContext cluster, KeySelection keys)
     {

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Operations.Listing;
 internal sealed class QuorumScan(ClusterContext cluster)
 {
     /// <summary>Merges the next rows of a majority, up to the last key that all of its replicas have reached.</summary>
-    /// <param name="values">Each replica stops after so many rows with a value.</param>
+    /// <param name="values">Each replica stops after this many rows with a value.</param>
     /// <returns>Null if no majority answered in time.</returns>
     public async Task<CandidatePage?> NextAsync(KeySelection keys, int values)
     {
@@ -35,8 +35,8 @@ internal sealed class QuorumScan(ClusterContext cluster)
     }
 
     /// <summary>The next page of candidates, without the keys that one more round proves absent.</summary>
-    /// <param name="bytes">The size of entries that may come with their keys (rule R88); 0: none is needed.</param>
-    /// <remarks>Only a page of <see cref="PeerRequest.Page.MaxBytes"/> has the deleted keys with a history.</remarks>
+    /// <param name="bytes">The byte budget for entries returned with their keys (rule R88); 0 for keys only.</param>
+    /// <remarks>Deleted keys with a history are kept only for <see cref="PeerRequest.Page.MaxBytes"/>.</remarks>
     public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
     {
         var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
@@ -44,10 +44,10 @@ internal sealed class QuorumScan(ClusterContext cluster)
     }
 
     /// <summary>
-    /// The next page for a count, which covers many more keys than that of a listing: keys for which a majority has a
-    /// value are not named.
+    /// Gets the next page for a count. It covers many more keys than a page of a listing, because keys that have a
+    /// value at a majority are only counted, not returned.
     /// </summary>
-    /// <returns>Null if the replicas differ there.</returns>
+    /// <returns>Null if the replicas differ in that range.</returns>
     public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
         keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));
 
@@ -60,10 +60,10 @@ internal sealed class QuorumScan(ClusterContext cluster)
     }
 
     /// <summary>
-    /// Reads many keys in one round (rule R20). This replica must be one of the majority: its own deletion is then the
-    /// one that is chosen (rule R64).
+    /// Checks in one round which of many keys are absent (rule R20). This replica must be part of the majority, so that
+    /// its own tombstone is the chosen one (rule R64).
     /// </summary>
-    /// <returns>The keys of which a majority holds the same tombstone, or nothing; those that keep a history.</returns>
+    /// <returns>The keys for which a majority holds the same tombstone or no entry, and those with a history.</returns>
     public async Task<(HashSet<Key> Absent, HashSet<Key> Histories)> ProveAbsentAsync(IEnumerable<Key> keys)
     {
         HashSet<Key> absent = [], histories = [];
@@ -101,10 +101,10 @@ internal sealed class QuorumScan(ClusterContext cluster)
 }
 
 /// <summary>Keys that may have a value, in the order of the listing.</summary>
-/// <param name="Rest">What was not covered; null: nothing.</param>
+/// <param name="Rest">The part of the range that the page does not cover; null if none.</param>
 internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
 {
-    /// <summary>The last row that was passed, even if it was left out of the keys; null if there was none.</summary>
+    /// <summary>The last key scanned, even if it is not a candidate; null if there was none.</summary>
     public string? Last { get; init; } = Keys.Length == 0 ? null : Keys[^1].Key.Text;
 
     /// <summary>
@@ -114,8 +114,8 @@ internal sealed record CandidatePage(Candidate[] Keys, KeySelection? Rest)
 }
 
 /// <summary>A key that a scan has found, and that may have a value.</summary>
-/// <param name="IsHeld">Some replica of the majority has a value for it.</param>
-/// <param name="IsHeldByAll">All of them have one.</param>
+/// <param name="IsHeld">Whether any replica of the majority has a value for the key.</param>
+/// <param name="IsHeldByAll">Whether every replica of the majority has a value for the key.</param>
 internal readonly record struct Candidate(Key Key, bool IsHeld, bool IsHeldByAll)
 {
     /// <summary>The key's entry as a get would return it; null if the key needs a read of its own.</summary>

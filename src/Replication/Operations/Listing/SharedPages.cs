@@ -3,13 +3,13 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>
-/// Lets the listings and snapshots that want the same page share one read of it, as when a fleet starts (rule R154).
-/// A caller joins only a read that has not begun: an earlier one may lack a write that was acknowledged since.
+/// Lets concurrent listings and snapshots share one read of the same page, as when many clients start together
+/// (rule R154). A caller joins only a read that has not begun, since a running one may miss an acknowledged write.
 /// </summary>
 /// <param name="read">See <see cref="QuorumScan.NextPresentAsync"/>.</param>
 internal sealed class SharedPages(TimeProvider time, Func<KeySelection, int, int, Task<CandidatePage?>> read)
 {
-    /// <summary>Milliseconds that a read waits for the one before it, which may be stuck at a silent peer.</summary>
+    /// <summary>The most milliseconds that a read waits for its predecessor, which a silent peer may block.</summary>
     private const int MaxWait = 50;
 
     /// <summary>The newest read of each page, until it ends. Also the lock for the state of these reads.</summary>
@@ -34,7 +34,7 @@ internal sealed class SharedPages(TimeProvider time, Func<KeySelection, int, int
     {
         if (before is not null)
         {
-            // A timed wait for the source's own task would pass through the thread pool, which a simulation lacks.
+            // A timed wait directly on the source's task would use the thread pool, which the simulation lacks.
             var ended = EndOfAsync(before.Task);
             await EndOfAsync(ended.WaitAsync(TimeSpan.FromMilliseconds(MaxWait), time));
         }

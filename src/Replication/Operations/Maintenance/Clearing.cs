@@ -7,9 +7,9 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
-/// Deletes all ordinary keys, by reading the highest clear epoch from a majority, having the next one chosen as the
-/// target, and installing it. A repeated attempt installs the same epoch, or it would delete what was written after the
-/// clear. Separate requests get that guarantee if each names the epoch to clear.
+/// Deletes all ordinary keys: reads the highest clear epoch from a majority, has the next epoch chosen as the target,
+/// and installs it at the replicas. A repeated attempt must install the same epoch, or it would delete what was written
+/// after the clear. Separate requests get that guarantee if each names the epoch to clear.
 /// </summary>
 /// <remarks>
 /// With a revision floor, the first round raises the floors of the replicas and gets their epochs from the same
@@ -35,9 +35,9 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
             : NoMajority;
 
     /// <summary>Clears the store by moving a majority to the next clear epoch.</summary>
-    /// <param name="revisionFloor">Every revision after the clear is above it; 0: not raised.</param>
-    /// <param name="epoch">The epoch to clear, read by this clear earlier; null: the highest.</param>
-    /// <param name="abandoned">The client has left. That stops the clear only before it is proposed.</param>
+    /// <param name="revisionFloor">A lower bound for revisions after the clear; 0 leaves it unchanged.</param>
+    /// <param name="epoch">The epoch to clear, as <see cref="BeginAsync"/> returned it; null for the highest.</param>
+    /// <param name="abandoned">Canceled when the client leaves. Stops the clear only before it is proposed.</param>
     public async Task<WriteResult> RunAsync(
         long revisionFloor, long? epoch, Deadline deadline, CancellationToken abandoned = default)
     {
@@ -58,8 +58,8 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         // Every try asks for this same epoch. A higher one would also delete what was written after the clear (R24).
         var next = (epoch ?? highest.Epoch) + 1;
 
-        // An epoch spreads from any replica that has it. If only this node installed it, the store would be cleared
-        // whenever this node returns. A chosen target is installed by the others in the meantime (rule R166).
+        // An epoch spreads from any replica that has it. If only this node installed it and then failed, its return
+        // would clear the store. So choose a target first, which the others install meanwhile (rule R166).
         var (target, failure) = await ChooseAsync(next, deadline);
         if (failure is not null) return failure;
 
@@ -69,8 +69,8 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         return installed is null ? Unfinished : new WriteResult.Committed(next, false);
     }
 
-    /// <summary>Raises the target of the clears to an epoch.</summary>
-    /// <returns>The chosen target, which may be higher; or else the result of the clear.</returns>
+    /// <summary>Has the key that records the target epoch of clears raised to at least the given epoch.</summary>
+    /// <returns>The chosen target, which may be higher; or the failure to report for the clear.</returns>
     private async Task<(long Target, WriteResult? Failure)> ChooseAsync(long epoch, Deadline deadline)
     {
         var wasSent = false;
@@ -81,7 +81,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
             var target = ClearTarget.Of(chosen?.Value);
             if (target >= epoch) return (target, null);
 
-            // Raising the target twice does no harm, so an attempt whose id the key has lost is simply repeated.
+            // Raising the target twice is harmless, so simply retry if the key has dropped this attempt's operation id.
             wasSent |= result is WriteResult.Unknown;
             if (result is not WriteResult.Unknown { IsForgotten: true }) return (0, wasSent ? Unfinished : result);
         }

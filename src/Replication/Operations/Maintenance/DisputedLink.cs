@@ -4,8 +4,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Maintenance;
 
 /// <summary>
-/// The link to a replica that holds a wrong entry for the key of one proposer. It is not asked for a promise, so the
-/// proposer needs a majority of the others and adopts what they hold (rule R55). It gets every accept.
+/// Wraps the link to a replica that holds a wrong entry for the key being repaired. Prepares are withheld from it, so
+/// the proposer adopts the entry of a majority of the others (rule R55). Accepts are passed on.
 /// </summary>
 internal sealed class DisputedLink(IReplicaLink link) : IReplicaLink
 {

@@ -11,7 +11,7 @@ internal static class Majority
     /// <param name="pick">Returns the content of an answer; null if the answer does not count.</param>
     /// <param name="own">The answer of this node's replica, if the caller has it already.</param>
     /// <returns>
-    /// The answers of a quorum; null if there can be none, the time is up, or the request is of another configuration.
+    /// The answers of a quorum; null if none is possible, time runs out, or the request is for another configuration.
     /// </returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
         ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
@@ -52,8 +52,8 @@ internal static class Majority
     }
 
     /// <summary>
-    /// Moves the replicas to a clear epoch, and returns whether a majority is in it or in a later one. So a clear is
-    /// complete before anything shows it, even if the node that started it is down.
+    /// Moves the replicas to a clear epoch, and returns whether a majority is in that epoch or a later one. This
+    /// completes a clear before any response reveals it, even if the node that started it is down.
     /// </summary>
     public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)
     {

@@ -5,12 +5,12 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>
-/// Asks this replica and the rest of a majority for something that is costly to answer. More peers are asked only if
-/// one of the first fails or takes long, or if the caller finds that the first disagree.
+/// Sends an expensive request to the smallest majority that includes this replica. More peers are asked only if one of
+/// the first fails or is slow, or if the caller finds that the first answers disagree.
 /// </summary>
 /// <param name="first">The request to the peers that are asked first.</param>
-/// <param name="full">The request to this replica and to further peers. Every quorum has one of these.</param>
-/// <param name="patience">In milliseconds, until the others are asked too.</param>
+/// <param name="full">The request to this replica and to further peers. Every quorum includes one of them.</param>
+/// <param name="patience">Milliseconds to wait before asking the other peers too.</param>
 internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest first, PeerRequest full, int patience)
     : IDisposable
     where T : PeerReply
@@ -18,7 +18,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private readonly TaskCompletionSource<bool> _majority = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The answers so far. The list is also the lock of the fields below it.</summary>
+    /// <summary>The answers so far. Also the lock for the fields below.</summary>
     private readonly List<(NodeId From, T Answer)> _answers = [];
     private NodeSet _asked = NodeSet.Of(cluster.Self);
     private NodeSet _answered = NodeSet.Of(cluster.Self);
@@ -42,7 +42,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     }
 
     /// <summary>Asks the remaining voters too, after a successful <see cref="AskAsync"/>.</summary>
-    /// <returns>Its answers, and those of the other voters that came in time.</returns>
+    /// <returns>The earlier answers, plus those that the other voters sent in time.</returns>
     public async Task<(NodeId From, T Answer)[]> AskAllAsync()
     {
         using var limit = After(cluster.Timing.Round / 4, () => _all.TrySetResult());

@@ -6,8 +6,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// This replica's part in taking snapshots of one instant at a majority, for a backup (rules R79 and R80). It runs
-/// directly on the threads of the writer and the streams, because writes are paused meanwhile.
+/// This replica's part in a cut: snapshots of one point in time at a majority, for a backup (rules R79 and R80). Runs
+/// directly on the writer and stream threads, because writes are paused meanwhile.
 /// </summary>
 internal sealed class CutChain(ClusterContext cluster, Replica replica)
 {
@@ -22,11 +22,11 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     /// </summary>
     private long _nextHold;
 
-    /// <summary>The time for callers without the admin role, who could otherwise use up every pause.</summary>
+    /// <summary>Like <see cref="_nextHold"/>, for non-admin callers, so that they cannot use up every pause.</summary>
     private long _nextHoldForReaders;
 
     /// <summary>
-    /// The longest pause of writes, in milliseconds: so short that no peer is suspected, and no round times out.
+    /// The longest pause of writes, in milliseconds: short enough that no peer is suspected and no round times out.
     /// </summary>
     private int LongestHold => Math.Min(200, Math.Min(cluster.Timing.Suspicion, cluster.Timing.Round) / 5);
 
@@ -36,7 +36,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     /// </summary>
     public void Answer(PeerRequest.Cut cut, Action<PeerReply> reply)
     {
-        // The last one does not wait for the writer, which may be held for a cut that waits for the sender.
+        // The last replica must not wait for its writer, which may be held by a cut that is waiting for the sender.
         if (cut.Rest.IsEmpty) reply(new PeerReply.Snapshot(replica.Snapshots.Take(cut)));
         else replica.Hold(hold => PassOn(cut, hold, reply), why => reply(new PeerReply.Snapshot(why)));
     }
@@ -58,7 +58,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);
         next!.Send(cut with { Rest = cut.Rest - NodeSet.Of([next.Node]) }, answer =>
         {
-            // If this replica has written since its snapshot, the snapshots may share no instant (rule R80).
+            // If this replica has written since its snapshot, the snapshots may not be of the same instant (rule R80).
             var problem = ProblemOf(answer) ?? (hold.IsUnbroken ? null : TooSlow(next.Node));
             hold.End();
             limit.Dispose();

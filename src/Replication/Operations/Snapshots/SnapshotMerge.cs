@@ -9,9 +9,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// Makes one page of a backup from the snapshots that a majority took at one instant, and from nothing else (rules R82
-/// to R85). Where they differ, one snapshot sends its entries; the others send ballots, and entries only where theirs
-/// are newer.
+/// Builds one page of a backup, solely from the snapshots that a majority took at the same instant (rules R82 to R85).
+/// Where they differ, one snapshot sends its entries; the others send ballots, and entries only where theirs are newer.
 /// </summary>
 internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet holders)
 {
@@ -25,7 +24,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
 
     private readonly Deadline _deadline = cluster.Clock.Deadline;
 
-    /// <summary>The commit records that were read to resolve locks. The page ends when they are large.</summary>
+    /// <summary>The commit records read to resolve locks. The page ends early if they grow too large.</summary>
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
@@ -34,16 +33,14 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// </summary>
     private int _disputedSlots;
 
-    /// <summary>
-    /// Whether a replica reported client traffic with its digest. It is kept because each reports it once.
-    /// </summary>
+    /// <summary>Whether a replica reported client traffic with its digest. Saved, since it is reported once.</summary>
     private bool _wasBusy;
 
     /// <summary>Why a page could not be read.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>Reads the next page of the backup.</summary>
-    /// <param name="installs">Completes a clear that only some snapshots have, as a listing does (rule R63).</param>
+    /// <param name="installs">Whether to complete a clear that only some snapshots have (rule R63).</param>
     /// <returns>Null if a snapshot is lost.</returns>
     public async Task<MergedPage?> ReadAsync(KeySelection keys, int limit, bool installs)
     {
@@ -153,8 +150,8 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         keys with { Span = keys.Span.After(last.Text, descending: false) };
 
     /// <summary>
-    /// Gets the entries that only other snapshots have. They lie within the page that each has sent, so one more page
-    /// has them all.
+    /// Fetches the newest entries that only other snapshots have. They lie within the page that each snapshot has
+    /// already described, so one more page per snapshot is enough.
     /// </summary>
     private async Task<bool> FetchAsync(PeerRequest.Page ask, List<Winner> winners)
     {
@@ -219,7 +216,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
 }
 
 /// <summary>One page of a backup.</summary>
-/// <param name="Rest">What the page has not covered; null: nothing.</param>
-/// <param name="IsBusy">A replica of the cut has served clients since the previous page.</param>
+/// <param name="Rest">The part of the range that the page does not cover; null if none.</param>
+/// <param name="IsBusy">Whether a replica with a snapshot has served clients since the previous page.</param>
 internal sealed record MergedPage(
     BackupRecords Records, KeySelection? Rest, long HighestRevision, int Disputed, bool IsBusy);

@@ -8,8 +8,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Snapshots;
 
 /// <summary>
-/// Serves a backup of one instant: has a majority take snapshots together (a cut), and reads them page by page. All
-/// that it knows of a backup is in the cursor, so the pages may be requested at any node.
+/// Serves a point-in-time backup: has a majority take snapshots together (a cut), and reads them page by page. All
+/// state of a backup is in its cursor, so any node can serve the next page.
 /// </summary>
 internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 {
@@ -44,7 +44,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         var page = await merge.ReadAsync(SelectionOf(prefix, cursor), limit, installs: isFirst);
         var next = page is null ? null : Next(prefix, cursor, page.Rest);
         if (next is not null && page!.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began));
-        // A later page may be requested again, but only this answer could tell the client of a new cut.
+        // Only the first response gives the client the cut's id, so an abandoned first page must release the cut.
         var isAbandoned = isFirst && cancellation.IsCancellationRequested;
         if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
         if (isAbandoned) throw new OperationCanceledException(cancellation);
@@ -57,7 +57,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         && (cluster.Replicas.ReachesMajority || await cluster.Replicas.AwaitMajorityAsync(cluster.Clock.Deadline));
 
     /// <summary>
-    /// The keys that remain to be read. A cursor comes from a client: it can only narrow what the prefix allows.
+    /// The keys that remain to be read. The cursor comes from a client, so it may only narrow what the prefix allows.
     /// </summary>
     private static KeySelection SelectionOf(string prefix, SnapshotCursor cursor)
     {
@@ -79,7 +79,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time);
 
     /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
-    /// <returns>The cut, or why there is none; neither if this node reaches no majority.</returns>
+    /// <returns>The backup's first cursor, or why the cut failed; neither if no majority is reachable.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(
         string? reader, CancellationToken cancellation)
     {

@@ -6,7 +6,7 @@ using OrleansKv.Replication.Operations.Routing;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
-/// <summary>One execution of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
+/// <summary>One execution (try) of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
     ClusterContext cluster, OwnerClient ownerClient, SlotPool slots, SlotLease slot, TransactionGroup group,
     PolicyTable policies)
@@ -30,8 +30,8 @@ internal sealed class GroupExecution(
     private TransactionPlan First => group.Members[0].Plan;
 
     /// <summary>
-    /// Locks the keys, decides the transactions and commits them. Those that have neither a result nor an outcome
-    /// afterward were not applied, and may run again.
+    /// Locks the keys, decides the transactions and commits them. A member that afterward has neither a task result nor
+    /// an <c>Outcome</c> was not applied, and may run again.
     /// </summary>
     public async Task RunAsync(Deadline deadline)
     {
@@ -66,15 +66,15 @@ internal sealed class GroupExecution(
             cluster.Transactions.End(slot.Execution, _end);
             if (decided.Count == 0) _ = AbortAsync();
         }
-        // A transaction that only reads has no outcome to be in doubt about: it reads again.
+        // A read-only transaction is never in doubt: unless the commit succeeded, it simply runs again.
         foreach (var member in decided)
             if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
                 member.Outcome = result;
     }
 
     /// <summary>
-    /// Fails the transactions that a failed lock concerns. The others run again, because the cause may be the key or
-    /// the deadline of another member (rule R114).
+    /// Fails the transactions that a failed lock affects. The others run again, because the cause may be another
+    /// member's key or deadline (rule R114).
     /// </summary>
     private void Fail(Setback setback)
     {
@@ -139,8 +139,8 @@ internal sealed class GroupExecution(
     }
 
     /// <summary>
-    /// Turns the result of a failed lock into that of the transaction, which is not applied even if the lock's outcome
-    /// is unknown. Null: try again.
+    /// Maps a failed lock to the transaction's result. The transaction is not applied even if the lock's outcome is
+    /// unknown. Returns null if it should be retried.
     /// </summary>
     private static WriteResult? FailureOf(WriteResult locking) => locking switch
     {
@@ -215,7 +215,7 @@ internal sealed class GroupExecution(
     }
 
     /// <summary>Why an execution did not get all its locks.</summary>
-    /// <param name="Result">The result of the transaction; null: another execution follows.</param>
+    /// <param name="Result">The transaction's result; null if it should be retried.</param>
     /// <param name="Key">The key that could not be locked, if that is the cause.</param>
     private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);
 }

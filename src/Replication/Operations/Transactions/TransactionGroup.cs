@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
-/// <summary>Transactions that share one execution, in the order of their arrival, and their keys (rule R112).</summary>
+/// <summary>Transactions that share one execution, in arrival order, and the keys they lock (rule R112).</summary>
 internal sealed class TransactionGroup
 {
     /// <summary>For each key, how many members may write it.</summary>
@@ -18,8 +18,8 @@ internal sealed class TransactionGroup
     public Task Released { get; set; } = Task.CompletedTask;
 
     /// <summary>
-    /// Whether the group runs alone at its node, on other keys than the last one did. Its releases are then not urgent
-    /// (rule R128).
+    /// Whether the group runs alone on its node, and shares no key with the last one that did. Releasing its locks is
+    /// then not urgent (rule R128).
     /// </summary>
     public bool IsIsolated { get; init; }
 
@@ -33,11 +33,11 @@ internal sealed class TransactionGroup
     {
         var plan = next.Plan;
         if (next.IsAlone || Members[0].IsAlone || Members.Count == Limits.SmallTransactionKeys) return false;
-        // Their clear epochs differ, so the locks would never be of one (rule R90).
+        // System and ordinary keys have different clear epochs, but a group's locks must share one (rule R90).
         if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
-        // A retry waits for the next group, and finds the receipt in a chosen entry.
+        // A retry of a member waits for the next group, where it finds the stored result in a chosen entry.
         if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
-        // Every id must be in a chosen entry before it is dropped (rules R13 and R70).
+        // Bound the writers per key: every operation id must be chosen before it is dropped (rules R13 and R70).
         if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
         if (Keys.Count + plan.Keys.Count(key => !_writers.ContainsKey(key)) > Limits.SmallTransactionKeys) return false;
         Add(next);

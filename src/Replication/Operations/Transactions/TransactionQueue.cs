@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// overtakes an earlier one that waits for the same key.
 /// </summary>
 /// <param name="execution">Runs one execution for a group, and gives some or all of its members their results.</param>
-/// <param name="outOfTime">The result of a transaction whose deadline has passed, or that is tried only once.</param>
+/// <param name="outOfTime">The result for a transaction that misses its deadline or may not be retried.</param>
 internal sealed class TransactionQueue(
     ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<WriteResult> outOfTime)
 {
@@ -55,7 +55,7 @@ internal sealed class TransactionQueue(
             if (!waits) _ = RunAsync(new TransactionGroup(member) { IsIsolated = isIsolated });
             var result = await member.Task;
 
-            // If conflicts took most of the time, they caused a timeout, whichever step was the last to run.
+            // If waiting for conflicts took most of the time, blame the timeout on them, whichever step ran last.
             var wasStarved = member.LastStart - arrived > Math.Abs(member.Deadline.Milliseconds - member.LastStart);
             return wasStarved && result is WriteResult.NotApplied && cluster.Clock.IsPast(member.Deadline)
                 ? outOfTime()
@@ -74,7 +74,7 @@ internal sealed class TransactionQueue(
         try
         {
             var running = execution(group);
-            // Otherwise a queue of transactions that all fail immediately would be worked off by recursion.
+            // Yield, or a queue of transactions that all fail immediately would cause deep recursion.
             if (running.IsCompleted) await Task.Yield();
             await running.OffScheduler();
         }
@@ -97,8 +97,8 @@ internal sealed class TransactionQueue(
     }
 
     /// <summary>
-    /// Whether the next group should wait until this group's locks are released. This group's callers can then get
-    /// their next transactions into it; otherwise they would miss every second group.
+    /// Whether the next group should wait until this group's locks are released. That lets this group's callers get
+    /// their next transactions into it; otherwise they would miss every other group.
     /// </summary>
     private bool MayGather(int committed)
     {

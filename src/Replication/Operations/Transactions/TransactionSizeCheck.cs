@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// </summary>
 internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica replica, OwnerClient ownerClient)
 {
-    /// <summary>Rows that are fetched in parallel to measure them: so few that large ones stay in the cache.</summary>
+    /// <summary>Rows fetched in parallel for measuring: few enough that large ones stay in the cache.</summary>
     private const int FetchedTogether = 8;
 
     /// <summary>Refuses a transaction whose keys hold more bytes than its plan allows.</summary>
@@ -47,7 +47,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
         return null;
     }
 
-    /// <summary>Reads the chosen entry, with the committed write that its lock may stand for.</summary>
+    /// <summary>Reads the chosen entry. If it is locked, applies the transaction's write, if committed.</summary>
     private async Task<ProvenEntry?> ReadAsync(Key key, Deadline deadline)
     {
         var read = await ChosenAsync();
@@ -65,7 +65,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     }
 
     /// <summary>The total size of the entries that were measured so far.</summary>
-    /// <param name="now">The time by which values have expired, in Unix milliseconds.</param>
+    /// <param name="now">The current time for judging expiry, in Unix milliseconds.</param>
     private sealed class Size(TransactionPlan plan, long now)
     {
         private long _valueBytes;

@@ -21,7 +21,7 @@ public abstract record PeerReply
         _ => new Reply.Unreachable($"{GetType().Name} is not an answer of the protocol."),
     };
 
-    /// <summary>The answer of an acceptor as a reply to a peer.</summary>
+    /// <summary>Wraps an acceptor's answer as a reply to a peer.</summary>
     public static PeerReply From(Reply answer) =>
         answer is Reply.Unreachable lost ? new Unreachable(lost.Reason) : Protocol.Of(answer);
 
@@ -35,7 +35,7 @@ public abstract record PeerReply
     /// <summary>The answer of a key's grain to a get (rule R123).</summary>
     /// <param name="Seen">The answer of the owner's replica.</param>
     /// <param name="Chosen">
-    /// The entry that the grain knows to be chosen last; null if the replicas agree, or the grain holds no Paxos term.
+    /// The last entry that the grain knows to be chosen; null if the replicas agree, or the grain holds no Paxos term.
     /// </param>
     internal sealed record GrainAnswer(Reply Seen, ChosenEntry? Chosen) : PeerReply;
 
@@ -74,13 +74,13 @@ public abstract record PeerReply
     /// </param>
     internal sealed record Page(long Epoch, IReadOnlyList<PageRow> Keys, string? End, long HighestRevision) : PeerReply
     {
-        /// <summary>The replica has served clients since the previous page of this snapshot.</summary>
+        /// <summary>Whether the replica has served clients since the previous page of this snapshot.</summary>
         public bool IsBusy { get; init; }
     }
 
     /// <summary>The number of keys with a value in the next part of a range.</summary>
     /// <param name="Hash">The hash of the keys that have a value.</param>
-    /// <param name="Others">The rows without a value or with a lock, and how far the scan has come.</param>
+    /// <param name="Others">The rows without a value or with a lock, and where the scan ended.</param>
     internal sealed record Count(int Values, UInt128 Hash, Rows Others) : PeerReply
     {
         /// <summary>The last key that has a value.</summary>
@@ -136,10 +136,8 @@ public abstract record PeerReply
     public sealed record Copies(
         long Epoch, IReadOnlyDictionary<NodeId, long> Examined, IReadOnlyList<StoredCopy> Held) : PeerReply;
 
-    /// <summary>
-    /// A replica's clear epoch and lower bound for new revisions, which a peer needs besides the rows that it copied.
-    /// </summary>
-    /// <param name="Epoch">Its clear epoch.</param>
+    /// <summary>A replica's clear epoch and lower bound for new revisions, which its rows alone do not show.</summary>
+    /// <param name="Epoch">The replica's clear epoch.</param>
     /// <param name="Revision">The replica's lower bound for the revisions of keys without a row.</param>
     /// <param name="IsTidy">
     /// Whether all rows of older clear epochs are erased, so that the revision floor covers them.
@@ -204,9 +202,9 @@ internal readonly record struct HeadDigest(UInt128 Hash, int Rows, string? Last)
 /// <param name="HasValue">Whether the scanned replica has a value for the key. That value may not be chosen.</param>
 public readonly record struct ScannedKey(Key Key, bool HasValue);
 
-/// <summary>A row of a page. The default stands for a key that the page does not name.</summary>
+/// <summary>One row of a page. The default value represents a key that is not in the page.</summary>
 /// <param name="Accepted">The accepted ballot; none if the replica has no entry in the key's clear epoch.</param>
-/// <param name="HasValue">Whether the row has a value, or a lock, which may stand for one.</param>
+/// <param name="HasValue">Whether the row has a value, or a lock, which may hide a committed value.</param>
 /// <param name="Entry">The row's entry; null if it has no value, or entries were not requested.</param>
 internal readonly record struct PageRow(Key Key, Ballot Accepted, bool HasValue, Entry? Entry = null);
 

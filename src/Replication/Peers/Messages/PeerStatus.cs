@@ -2,7 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>The status of a node, in every pong.</summary>
+/// <summary>A node's status, which it sends in every pong.</summary>
 /// <param name="HasVote">The node is a voter, so its answers count for a majority.</param>
 /// <param name="UnixTime">The clock of the node when it replies, in Unix milliseconds.</param>
 /// <param name="Epoch">

@@ -3,8 +3,8 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// What a node has observed of its own speed and that of its peers (rule R157). It travels in pongs, but only to peers
-/// that have asked for it: release 0.7 would end the stream.
+/// A node's measurements of its own speed and its peers' (rule R157). It is sent in pongs, but only to peers that have
+/// asked for it, because release 0.7 cannot decode it and would end the stream.
 /// </summary>
 internal sealed record SpeedReport
 {
@@ -32,5 +32,5 @@ internal sealed record SpeedReport
 
 /// <summary>The speed of one kind of disk operation.</summary>
 /// <param name="Microseconds">The typical duration; 0 if none was measured in the last seconds.</param>
-/// <param name="IsSlow">Whether the node has found that much longer than on a majority of the disks.</param>
+/// <param name="IsSlow">Whether that is much longer than on a majority of the disks.</param>
 internal readonly record struct DiskSpeed(long Microseconds, bool IsSlow);

@@ -5,13 +5,13 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>Encodes and decodes the status that a node sends to its peers.</summary>
 internal static class StatusCodec
 {
-    /// <summary>The bit in a status's flags that says that the active silos follow.</summary>
+    /// <summary>Status flag: the set of active silos follows.</summary>
     private const int WithSilos = 4;
 
-    /// <summary>The bit in a status's flags that says that two versions of the history policies follow.</summary>
+    /// <summary>Status flag: two versions of the history policies follow.</summary>
     private const int WithPolicies = 8;
 
-    /// <summary>The bit in a status's flags that says that a <see cref="SpeedReport"/> follows.</summary>
+    /// <summary>Status flag: a <see cref="SpeedReport"/> follows.</summary>
     private const int WithSpeed = 16;
 
     /// <summary>

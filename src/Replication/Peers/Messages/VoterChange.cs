@@ -18,7 +18,7 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
 /// <summary>The answer to a request to change the voters.</summary>
 /// <param name="Voters">The voters once the change has ended.</param>
 /// <param name="IsDone">
-/// Whether these are the voters already; otherwise, without a refusal, the change has begun.
+/// Whether these are already the voters. If false and there is no refusal, the change has begun.
 /// </param>
 /// <param name="Refusal">Why the change has not begun or its outcome is unknown, and what to do.</param>
 /// <param name="MayPass">Whether the same request may succeed later, for example once a node is up.</param>
