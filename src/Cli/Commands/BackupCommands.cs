@@ -22,14 +22,14 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "The file to write; - is standard output." };
         var rate = new Option<double>("--rate")
         {
-            Description = "The most keys to read per second; each full 16 KiB of a value counts as one more. "
-                + "By default, the backup takes what clients leave free.",
+            Description = "Maximum keys read per second; each full 16 KiB of a value counts as one more key. "
+                + "By default, the backup uses spare capacity.",
             HelpName = "keys",
         };
         rate.RequireRange(1, 10_000_000, "keys per second");
-        var force = new Option<bool>("--force") { Description = "Replace the file if it exists." };
+        var force = new Option<bool>("--force") { Description = "Overwrite the file if it exists." };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
-        const string does = "Write every key, as of one instant, with its value, type and expiry to one file.";
+        const string does = "Write a point-in-time backup of all keys to a file.";
         var command = new Command("backup", does) { file, rate, force };
         options.AddTo(command);
         command.Options.Add(NewApplication());
@@ -49,26 +49,26 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("file")
         {
-            Description = "A file that 'kv backup' has written; - is standard input.",
+            Description = "A file written by 'kv backup'; - is standard input.",
         };
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Only verify the file completely, and show what it holds and what a restore would do.",
+            Description = "Verify the whole file, and show its contents and what a restore would do.",
         };
         var rename = new Option<string?>("--as")
         {
-            Description = "With --application: the name that the application gets in the cluster.",
+            Description = "With --application: restore the application under this name.",
             HelpName = "name",
         };
         var margin = new Option<long>("--margin")
         {
-            Description = "Move revisions and sequences ahead by this much, past those issued after the backup.",
+            Description = "Advance revisions and sequences by this much, to skip those issued after the backup.",
             HelpName = "count",
         };
         margin.RequireRange(0, 1e12, "revisions");
         var some = new PartOptions();
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
-        const string does = "Restore a backup into an empty cluster, or some keys into one in use.";
+        const string does = "Restore a backup into an empty cluster, or selected keys into a live one.";
         var command = new Command("restore", does)
         {
             file, dryRun, some.Key, some.Prefix, some.Replace, margin, rename,
@@ -133,9 +133,9 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "The backup file to write, for 'kv restore'." };
         var accept = new Option<bool>(Recovery.Flag)
         {
-            Description = "Required: changes that only the lost disks had are gone.",
+            Description = "Required. Confirms that changes stored only on the lost disks are gone.",
         };
-        const string does = "After the loss of a majority of the disks, save what one surviving data folder holds.";
+        const string does = "Create a backup from one surviving disk, after losing a majority.";
         var command = new Command("recover", does) { folder, file, accept, NewJson() };
         command.SetAction((parsed, cancellation) =>
         {

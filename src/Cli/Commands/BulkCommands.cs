@@ -19,10 +19,13 @@ internal static class BulkCommands
         {
             Description = "JSON lines, CSV, .env, .properties, or JSON from etcd or Consul; - is standard input.",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Show how the file is read, and store nothing." };
-        var ifAbsent = new Option<bool>("--if-absent") { Description = "Keep the keys that exist." };
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Show how the file is parsed, without storing anything.",
+        };
+        var ifAbsent = new Option<bool>("--if-absent") { Description = "Do not overwrite existing keys." };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
-        const string does = "Store every line of a file; an interrupted import resumes where it stopped.";
+        const string does = "Import keys from a file; an interrupted import resumes where it stopped.";
         var command = new Command("import", does) { file, dryRun, ifAbsent };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
@@ -45,18 +48,18 @@ internal static class BulkCommands
     {
         var file = new Argument<string>("file")
         {
-            Description = "The file to write; - or none is standard output.",
+            Description = "The file to write; - is standard output.",
             DefaultValueFactory = _ => "-",
         };
         var prefix = new Option<string>("--prefix")
         {
-            Description = "Only keys that begin with this.",
+            Description = "Only keys with this prefix.",
             DefaultValueFactory = _ => "",
             HelpName = "prefix",
         };
         var options = new ClientOptions();
         var command = new Command(
-            "export", "Write keys and values as JSON lines, by default without applications.") { file, prefix };
+            "export", "Export keys as JSON lines; applications are omitted by default.") { file, prefix };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>

@@ -14,13 +14,13 @@ internal sealed class CertificateCommands(Terminal terminal)
 
     private readonly Option<string?> _client = new("--client")
     {
-        Description = "The certificate of an Orleans client with this name, instead of those of the nodes.",
+        Description = "Issue a certificate for this Orleans client instead of for the nodes.",
         HelpName = "name",
     };
 
     private readonly Option<string[]> _host = new("--host")
     {
-        Description = "Another host name or IP address that HTTP clients use for the nodes; may be repeated.",
+        Description = "An additional host name or IP address that HTTP clients use for the nodes; may be repeated.",
         HelpName = "host",
     };
 
@@ -34,7 +34,7 @@ internal sealed class CertificateCommands(Terminal terminal)
     public Command All()
     {
         _days.RequireRange(1, 3650, "days");
-        return new("certs", "Create, renew and show the certificates of the cluster.")
+        return new("certs", "Create, renew and show the cluster's certificates.")
         {
             Create(), Renew(), Show(),
         };
@@ -42,7 +42,7 @@ internal sealed class CertificateCommands(Terminal terminal)
 
     private Command Create()
     {
-        const string does = "Create the CA of the cluster, and the certificates that are missing.";
+        const string does = "Create the cluster's CA and any missing certificates.";
         var command = new Command("create", does) { _client, _host, _days, NewJson() };
         SetAction(command, parsed =>
         {
@@ -61,14 +61,14 @@ internal sealed class CertificateCommands(Terminal terminal)
     {
         var node = new Argument<string?>("node")
         {
-            Description = "A, B or C; without it, all nodes.",
+            Description = "A, B or C (default: all nodes).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var ca = new Option<bool>("--ca")
         {
-            Description = "Add a new CA for all later certificates; those of the old one stay valid.",
+            Description = "Add a new CA for future certificates. Existing certificates stay valid.",
         };
-        var command = new Command("renew", "Replace certificates.") { node, _client, _host, _days, ca, NewJson() };
+        var command = new Command("renew", "Renew certificates.") { node, _client, _host, _days, ca, NewJson() };
         SetAction(command, parsed =>
         {
             var authority = new ClusterAuthority(terminal, Home.Of(terminal));
@@ -86,7 +86,7 @@ internal sealed class CertificateCommands(Terminal terminal)
 
     private Command Show()
     {
-        var command = new Command("show", "Show who each certificate is for, and when it expires.") { NewJson() };
+        var command = new Command("show", "Show each certificate's subject and expiry.") { NewJson() };
         SetAction(command, parsed =>
         {
             var folder = new ClusterAuthority(terminal, Home.Of(terminal)).Folder;

@@ -16,19 +16,19 @@ internal sealed class ClientOptions
     private const string JsonName = "--json";
 
     private readonly Option<string[]> _server =
-        NewServer("A, B, C, a host, host:port or a URL; may be repeated. Without it any node may answer.");
+        NewServer("A node letter, host, host:port or URL; may be repeated. Default: any node.");
 
     private readonly Option<double?> _timeout = new("--timeout") { HelpName = "seconds" };
 
     private readonly Option<string?> _ca = new("--ca")
     {
-        Description = "The certificates of the cluster's CA, for a cluster whose cluster file is not here.",
+        Description = "The cluster's CA certificates, if its cluster file is not on this machine.",
         HelpName = "file",
     };
 
     private readonly Option<string?> _token = new("--token-file")
     {
-        Description = "A file with the token; also KV_TOKEN_FILE, or the token itself in KV_TOKEN.",
+        Description = "Read the access token from this file. You can also set KV_TOKEN_FILE or KV_TOKEN.",
         HelpName = "file",
     };
 
@@ -36,7 +36,7 @@ internal sealed class ClientOptions
     public ClientOptions(TimeSpan maxWait)
     {
         _timeout.Description =
-            $"Seconds until the command gives up, retries included (default {maxWait.TotalSeconds:0}).";
+            $"Give up after this many seconds, including retries (default {maxWait.TotalSeconds:0}).";
         _timeout.RequireRange(0.001, 86_400, "seconds");
     }
 
@@ -48,14 +48,14 @@ internal sealed class ClientOptions
     /// Creates the --json option. Options are never static, because an option keeps alive every command that it was
     /// added to.
     /// </summary>
-    public static Option<bool> NewJson() => new(JsonName) { Description = "Print JSON for scripts, errors included." };
+    public static Option<bool> NewJson() => new(JsonName) { Description = "Print results and errors as JSON." };
 
     public static Option<string[]> NewServer(string description) =>
         new(ServerName, "-s") { Description = description, HelpName = "server" };
 
     public static Option<string?> NewContext() => new(ContextName)
     {
-        Description = "The cluster with this name; 'kv context' creates and lists them.",
+        Description = "Use this named cluster; see 'kv context'.",
         HelpName = "name",
         CompletionSources = { _ => ContextCommands.Names(Environment.GetEnvironmentVariable) },
     };

@@ -10,21 +10,21 @@ namespace OrleansKv.Cli.Commands;
 internal static class ConfigCommands
 {
     public static Command All(Terminal terminal) =>
-        new("config", "Verify the options of a node.") { Check(terminal) };
+        new("config", "Validate a node's configuration.") { Check(terminal) };
 
     private static Command Check(Terminal terminal)
     {
         var file = new Argument<string?>("file")
         {
-            Description = "The cluster file; by default the one that a node would read, or the one in KV_HOME.",
+            Description = "The cluster file (default: the file that a node would read, or the one in KV_HOME).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var node = new Option<string?>("--node")
         {
-            Description = "The node to check; without it, the node of this machine.",
+            Description = "The node to check. Default: this machine's node.",
             HelpName = "node",
         };
-        const string does = "Verify a cluster file and the environment, show every option, and start nothing.";
+        const string does = "Validate a cluster file and the environment, and show every option; start nothing.";
         var command = new Command("check", does) { file, node, NewJson() };
         command.SetAction(async (parsed, cancellation) =>
         {

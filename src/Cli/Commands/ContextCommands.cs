@@ -12,12 +12,12 @@ internal static class ContextCommands
 
     public static Command All(Terminal terminal)
     {
-        const string does = "Name other clusters, and choose the one that commands use.";
+        const string does = "Name remote clusters, and switch between them.";
         var context = new Command("context", does) { NewJson() };
         context.SetAction(parsed => List(terminal, IsJson(parsed)));
         context.Subcommands.Add(Add(terminal));
         context.Subcommands.Add(Use(terminal));
-        var list = new Command("list", "Show the contexts; * marks the one in use.") { NewJson() };
+        var list = new Command("list", "List the contexts; * marks the current one.") { NewJson() };
         list.SetAction(parsed => List(terminal, IsJson(parsed)));
         context.Subcommands.Add(list);
         context.Subcommands.Add(Remove(terminal));
@@ -43,20 +43,23 @@ internal static class ContextCommands
         var name = new Argument<string>("name") { Description = "Letters, digits, hyphens, dots and underscores." };
         var servers = new Argument<string>("servers")
         {
-            Description = "One or more of its nodes, each host:port or a URL, separated by commas.",
+            Description = "A comma-separated list of nodes, each host:port or a URL.",
         };
         var ca = new Option<string?>("--ca")
         {
-            Description = "The file with the certificates of its CA.",
+            Description = "The file with the cluster's CA certificates.",
             HelpName = "file",
         };
         var token = new Option<string?>("--token-file")
         {
-            Description = "The file with the token for it. Only the name of the file is stored.",
+            Description = "The file with the access token. Only the file name is stored.",
             HelpName = "file",
         };
-        var only = new Option<bool>("--fixed") { Description = "Use only these servers, and do not learn the nodes." };
-        var add = new Command("add", "Name a cluster.") { name, servers, ca, token, only, NewJson() };
+        var only = new Option<bool>("--fixed")
+        {
+            Description = "Use only these servers, and do not discover other nodes.",
+        };
+        var add = new Command("add", "Add a named cluster.") { name, servers, ca, token, only, NewJson() };
         add.SetAction(parsed => Add(
             terminal, parsed.GetRequiredValue(name),
             new(Target.Split(parsed.GetRequiredValue(servers)), ValueIn<string?>(parsed, ca.Name),
@@ -97,7 +100,7 @@ internal static class ContextCommands
     private static Command Use(Terminal terminal)
     {
         var name = NameOf(terminal, "A context; 'local' is the cluster on this machine.");
-        var use = new Command("use", "Make commands use a cluster from now on.") { name, NewJson() };
+        var use = new Command("use", "Set the cluster that commands use by default.") { name, NewJson() };
         use.SetAction(parsed =>
         {
             var file = ContextFile.Read(terminal.Environment);

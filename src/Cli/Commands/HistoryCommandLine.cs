@@ -13,12 +13,12 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
     /// </summary>
     private readonly Argument<string?> _shown = new("key")
     {
-        Description = "The key; put '--' before one that is named like a command.",
+        Description = "The key. If it has the name of a subcommand, put '--' before it.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     public Command History() => Make(
-        new("history", "Show the revisions of a key, or choose which keys keep theirs.")
+        new("history", "Show a key's revisions, or manage history policies.")
         {
             _shown, Diff(), Keep(), Policies(), End(), Purge(),
         },
@@ -27,16 +27,20 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
 
     public Command Revert()
     {
-        var (key, prefix) = (OptionalKey(), PrefixOption("All keys that begin with this, one by one; needs --before."));
-        var to = new Option<long?>("--to") { Description = "The revision to go back to.", HelpName = "revision" };
+        var key = OptionalKey();
+        var prefix = PrefixOption("Revert all keys with this prefix, one by one; requires --before.");
+        var to = new Option<long?>("--to") { Description = "The revision to revert to.", HelpName = "revision" };
         to.RequireRevision();
         var before = new Option<string?>("--before")
         {
             Description = "Undo the changes since this time, such as 2030-01-31T12:00:00Z, or 15m for 15 minutes ago.",
             HelpName = "time",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Show what would change, and write nothing." };
-        const string does = "Undo the last change of a key, or go back to a revision or a time.";
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Show what would change, without writing anything.",
+        };
+        const string does = "Undo a key's last change, or revert to a given revision or time.";
         return Make(new("revert", does) { key, to, before, prefix, dryRun }, parsed =>
         {
             var (text, isPrefix) = KeyOrPrefix(parsed.GetValue(key), parsed.GetValue(prefix));
@@ -50,10 +54,10 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
     }
 
     private static Argument<string?> OptionalKey() =>
-        new("key") { Description = "One key.", Arity = ArgumentArity.ZeroOrOne };
+        new("key") { Description = "The key.", Arity = ArgumentArity.ZeroOrOne };
 
     private static Argument<string> PrefixArgument() =>
-        new("prefix") { Description = "What the keys begin with, such as config/; '*' is every key." };
+        new("prefix") { Description = "The key prefix, such as config/; '*' means all keys." };
 
     private static Option<string?> PrefixOption(string does) =>
         new("--prefix") { Description = does, HelpName = "prefix" };
@@ -91,14 +95,14 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         var prefix = PrefixArgument();
         var count = new Option<int>("--count")
         {
-            Description = $"How many revisions to keep besides the current one, up to {Limits.HistoryRevisions}.",
+            Description = $"The number of earlier revisions to keep, up to {Limits.HistoryRevisions}.",
             HelpName = "count",
             Required = true,
         };
         count.RequireRange(1, Limits.HistoryRevisions, "revisions");
         var age = new Option<string?>("--age")
         {
-            Description = "How long to keep a revision after it was replaced, such as 12h or 30d.",
+            Description = "How long to keep a revision after it is replaced, such as 12h or 30d.",
             HelpName = "age",
         };
         return Make(new("keep", "Set the history policy of a prefix.") { prefix, count, age, words.Yes }, parsed =>
@@ -118,7 +122,7 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
     private Command End()
     {
         var prefix = PrefixArgument();
-        const string does = "End the policy of a prefix, and delete the revisions that it kept.";
+        const string does = "Remove a prefix's history policy, and delete the retained revisions.";
         return words.Make(new("end", does) { prefix, words.Yes }, async (parsed, cancellation) =>
         {
             RefuseKeyBefore(parsed);
@@ -130,7 +134,7 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
 
     private Command Purge()
     {
-        var (key, prefix) = (OptionalKey(), PrefixOption("All keys that begin with this, including deleted ones."));
+        var (key, prefix) = (OptionalKey(), PrefixOption("Purge all keys with this prefix, including deleted keys."));
         const string does = "Delete the earlier revisions of a key or a prefix; current values are kept.";
         return words.Make(new("purge", does) { key, prefix, words.Yes }, async (parsed, cancellation) =>
         {

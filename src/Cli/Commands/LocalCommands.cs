@@ -22,14 +22,14 @@ internal static class LocalCommands
         yield return Restart(terminal);
         yield return Status(terminal, isLocal: false);
 
-        const string does = "Show the nodes live, or start, stop, kill, show or run one.";
+        const string does = "Show a live view of the nodes, or manage a single node.";
         var server = new Command("server", does) { NewJson() };
         server.SetAction((parsed, cancellation) => Servers(parsed).LiveAsync(cancellation));
-        server.Subcommands.Add(Named("start", "Start a node and wait until it serves.", Required.No,
+        server.Subcommands.Add(Named("start", "Start a node and wait until it is ready.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).StartAsync(name, cancellation)));
         server.Subcommands.Add(Named("stop", "Stop a node; if it has not stopped after 10 s, kill it.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).StopAsync(name, cancellation)));
-        server.Subcommands.Add(Named("kill", "Kill a node with SIGKILL, like a crash.", Required.No,
+        server.Subcommands.Add(Named("kill", "Kill a node with SIGKILL, to simulate a crash.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).KillAsync(name, cancellation)));
         server.Subcommands.Add(Status(terminal, isLocal: true));
         server.Subcommands.Add(Named("run", "Run a node in the foreground, for example in a container.", Required.Yes,
@@ -49,7 +49,10 @@ internal static class LocalCommands
 
     private static Command Up(Terminal terminal)
     {
-        var detach = new Option<bool>("--detach", "-d") { Description = "Return when the nodes are ready." };
+        var detach = new Option<bool>("--detach", "-d")
+        {
+            Description = "Return once the nodes are ready, and leave them running.",
+        };
         var ports = new Option<int?>("--ports")
         {
             Description = "First HTTP port of a new cluster (default 3000); three nodes use ports up to 302 above it.",
@@ -58,14 +61,14 @@ internal static class LocalCommands
         ports.RequireRange(1, 65_233, "as the first of 303 ports");
         var nodes = new Option<int?>("--nodes")
         {
-            Description = "How many nodes a new cluster has (default 3); 'kv node' changes that later.",
+            Description = "The number of nodes in a new cluster (default 3); change it later with 'kv node'.",
             HelpName = "count",
         };
         nodes.RequireRange(1, Limits.Voters, "nodes");
         var membership = new Option<string?>("--membership")
         {
-            Description = "Where a new cluster keeps the membership of its silos: in the store (quorum, the default), "
-                + "in the file membership.db of the home (sqlite), or in PostgreSQL (a connection string).",
+            Description = "Where a new cluster keeps its silo membership: in the store (quorum, the default), "
+                + "in membership.db in the home folder (sqlite), or in PostgreSQL (a connection string).",
             HelpName = "where",
         };
         var standalone = new Option<bool>("--standalone")
@@ -77,7 +80,7 @@ internal static class LocalCommands
             Description = "Create the cluster with the keys of a backup; - is standard input.",
             HelpName = "file",
         };
-        const string does = "Create the cluster if needed, and start the nodes on this machine.";
+        const string does = "Start a cluster on this machine, and create it first if needed.";
         var up = new Command("up", does) { detach, nodes, ports, membership, standalone, restore, NewJson() };
         up.SetAction((parsed, cancellation) =>
         {
@@ -99,12 +102,12 @@ internal static class LocalCommands
         var client = new ClientOptions();
         var rate = new Option<int>("--rate")
         {
-            Description = $"MiB that each replica reads per second, at most (default {usual}).",
+            Description = $"The maximum read rate of each replica, in MiB per second (default {usual}).",
             HelpName = "MiB",
             DefaultValueFactory = _ => usual,
         };
         rate.RequireRange(1, 1024, "MiB per second");
-        const string does = "Compare all replicas while they serve, and repair what a majority proves wrong.";
+        const string does = "Compare the replicas online, and repair entries that a majority proves wrong.";
         var verify = new Command("verify", does) { rate };
         client.AddTo(verify);
         verify.SetAction(async (parsed, cancellation) =>
@@ -133,7 +136,7 @@ internal static class LocalCommands
     private static Command Top(Terminal terminal)
     {
         var client = new ClientOptions();
-        var top = new Command("top", "Show the nodes of a cluster and its busiest keys live.");
+        var top = new Command("top", "Show a live view of the nodes and the busiest keys.");
         client.AddTo(top);
         top.SetAction(async (parsed, cancellation) =>
         {
@@ -148,9 +151,9 @@ internal static class LocalCommands
     {
         var rolling = new Option<bool>("--rolling")
         {
-            Description = "One node at a time, while the others serve; the next one only when it has caught up.",
+            Description = "Restart one node at a time, waiting for each to catch up, so the cluster keeps serving.",
         };
-        var restart = new Command("restart", "Stop all nodes and start them again.") { rolling, NewJson() };
+        var restart = new Command("restart", "Stop all nodes, then start them again.") { rolling, NewJson() };
         restart.SetAction((parsed, cancellation) =>
         {
             var json = IsJson(parsed);
@@ -163,12 +166,12 @@ internal static class LocalCommands
     /// <param name="isLocal">True for 'server status', which is about this machine whatever context is in use.</param>
     private static Command Status(Terminal terminal, bool isLocal)
     {
-        const string which = "A, B, C, a host, host:port or a URL; may be repeated. Without it, all nodes.";
+        const string which = "A node letter, host, host:port or URL; may be repeated. Default: all nodes.";
         var wait = new Option<bool>("--wait")
         {
-            Description = "First wait until the nodes serve and have caught up: then the next one may be restarted.",
+            Description = "Wait until the nodes are ready and have caught up, so it is safe to restart the next one.",
         };
-        var command = Named("status", "Show the processes and the status of the nodes.", Required.No, StatusAsync);
+        var command = Named("status", "Show the status and process of each node.", Required.No, StatusAsync);
         command.Options.Add(NewServer(which));
         command.Options.Add(NewContext());
         command.Options.Add(wait);

@@ -22,7 +22,7 @@ internal static class LockCommands
     {
         var value = new Option<string?>("--value")
         {
-            Description = "What others read about the holder (default machine:process id).",
+            Description = "A description of the holder for other clients (default machine:process id).",
             HelpName = "text",
         };
         var holding = new Holding(terminal, "lock");
@@ -41,12 +41,12 @@ internal static class LockCommands
     {
         var value = new Argument<string?>("value")
         {
-            Description = "What others read about the leader. Without a value and a command, kv shows the leader.",
+            Description = "The value to publish as leader. Without a value or a command, kv shows the leader.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var watch = new Option<bool>("--watch") { Description = "Show the leader, and then each change." };
+        var watch = new Option<bool>("--watch") { Description = "Show the leader, and then each change of leader." };
         var holding = new Holding(terminal, "election");
-        var command = new Command("elect", "Wait to become the leader, or show who leads.") { holding.Name, value };
+        var command = new Command("elect", "Wait to become leader, or show the leader.") { holding.Name, value };
         holding.AddTo(command);
         command.Options.Add(watch);
         return With(command, terminal, (parsed, client, _, cancellation) =>
@@ -67,7 +67,7 @@ internal static class LockCommands
     {
         var prefix = new Argument<string?>("prefix")
         {
-            Description = "Only names that begin with this.",
+            Description = "Only names with this prefix.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return With(
@@ -129,20 +129,20 @@ internal static class LockCommands
     {
         private readonly Argument<string[]> _command = new(HelpPage.Program)
         {
-            Description = "The program and its arguments. Without it, kv holds the lock until it is interrupted.",
+            Description = "The program and its arguments. If omitted, kv holds the lock until interrupted.",
             Arity = ArgumentArity.ZeroOrMore,
         };
 
         private readonly Option<double?> _ttl = new("--ttl")
         {
-            Description = "Seconds for which a crashed holder blocks the others "
+            Description = "How long a crashed holder keeps the lock, in seconds "
                 + $"(default {new LockOptions().TimeToLive.TotalSeconds:0}).",
             HelpName = "seconds",
         };
 
         private readonly Option<double?> _wait = new("--wait")
         {
-            Description = "Give up after so many seconds, with exit code 3; 0 does not wait "
+            Description = "Give up after this many seconds, with exit code 3; 0 does not wait "
                 + "(default: --timeout if that is given, otherwise no limit).",
             HelpName = "seconds",
             Arity = ArgumentArity.ZeroOrOne,

@@ -15,7 +15,7 @@ internal static class NodeCommands
     /// </summary>
     private const double OutageSeconds = 60;
 
-    public static Command Node(Terminal terminal) => new("node", "Add or remove nodes, or replace the disk of one.")
+    public static Command Node(Terminal terminal) => new("node", "Add or remove nodes, or replace a node's disk.")
     {
         Add(terminal), Remove(terminal), Replace(terminal), Cancel(terminal),
     };
@@ -29,7 +29,7 @@ internal static class NodeCommands
             HelpName = "node",
             AllowMultipleArgumentsPerToken = true,
         };
-        const string does = "Give nodes a vote. For a cluster of 'kv up' it starts them; elsewhere, first add them to "
+        const string does = "Add voters. In a 'kv up' cluster, this also starts them. Otherwise, first add them to "
             + "the cluster file and start them with empty folders.";
         return Changing(
             terminal, new("add", does) { names, insteadOf },
@@ -39,15 +39,15 @@ internal static class NodeCommands
     private static Command Remove(Terminal terminal)
     {
         var names = Names();
-        const string does = "Take the vote from nodes, alive or dead. For a cluster of 'kv up' it then stops them.";
+        const string does = "Remove voters, running or dead. In a 'kv up' cluster, this also stops them.";
         return Changing(terminal, new("remove", does) { names }, parsed => new([], Split(parsed.GetValue(names))));
     }
 
     private static Command Replace(Terminal terminal)
     {
-        var name = new Argument<string>("voter") { Description = "Its letter or its host." };
+        var name = new Argument<string>("voter") { Description = "The node's letter or host name." };
         const string does =
-            "Give the new disk of a node its vote. First stop the node, move its data folder away, and start it again.";
+            "Replace a node's disk. First stop the node, move its data folder away, and start it again.";
         return Changing(terminal, new("replace", does) { name }, parsed => new([], [], parsed.GetValue(name)));
     }
 
@@ -56,7 +56,7 @@ internal static class NodeCommands
         canDetach: false);
 
     private static Argument<string[]> Names() =>
-        new("node") { Description = "Their letters or their hosts.", Arity = ArgumentArity.OneOrMore };
+        new("node") { Description = "The nodes' letters or host names.", Arity = ArgumentArity.OneOrMore };
 
     /// <summary>
     /// Splits lists of node names such as "B,C", the form of the HTTP API. An empty name is kept, and refused later.
@@ -68,7 +68,7 @@ internal static class NodeCommands
         Terminal terminal, Command command, Func<ParseResult, NodeChange> changeIn, bool canDetach = true)
     {
         var client = new ClientOptions();
-        var detach = new Option<bool>("--detach", "-d") { Description = "Return when the change has started." };
+        var detach = new Option<bool>("--detach", "-d") { Description = "Return as soon as the change has started." };
         if (canDetach) command.Options.Add(detach);
         client.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>

@@ -11,7 +11,7 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
         var key = new Argument<string?>("key") { Description = words.Key.Description, Arity = ArgumentArity.ZeroOrOne };
         var prefix = new Option<string?>("--prefix")
         {
-            Description = "All keys that begin with this, one by one: not atomically.",
+            Description = "Delete all keys with this prefix, one by one (not atomically).",
             HelpName = "prefix",
         };
         const string does = "Delete a key, a prefix or a range.";
@@ -45,18 +45,21 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
         };
         var separator = new Option<string?>("--separator")
         {
-            Description = "What ends the name of a folder (default: a slash or a colon).",
+            Description = "The character that separates folders (default: a slash or a colon).",
             HelpName = "char",
         };
-        var text = new Argument<string>("text") { Description = "A part of the name, in any case; not a pattern." };
+        var text = new Argument<string>("text")
+        {
+            Description = "The text to search for (case-insensitive, no wildcards).",
+        };
         var limit = new Option<int?>("--limit")
         {
-            Description = $"How many of the largest to show (default: {StoreCommand.Measure.Usual}).",
+            Description = $"The number of entries to show (default: {StoreCommand.Measure.Usual}).",
             HelpName = "count",
         };
         limit.RequireRange(1, int.MaxValue, "entries");
-        yield return words.Make(new("ls", "List the keys and folders of one level.") { prefix, separator }, List);
-        yield return words.Make(new("find", "Find keys by a part of their name.") { text, prefix }, List);
+        yield return words.Make(new("ls", "List the keys and subfolders in a folder.") { prefix, separator }, List);
+        yield return words.Make(new("find", "Find keys whose names contain the given text.") { text, prefix }, List);
         yield return words.Make(
             new("du", "Show the largest folders and keys.") { prefix, separator, limit },
             (parsed, _) => Task.FromResult<StoreCommand>(
@@ -73,7 +76,7 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
     {
         var prefix = new Argument<string>("prefix")
         {
-            Description = "Only keys that begin with this prefix.",
+            Description = "Only keys with this prefix.",
             DefaultValueFactory = _ => "",
         };
         var limit = new Option<int?>("--limit")
@@ -97,8 +100,8 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
 
     public Command Take()
     {
-        var prefix = new Argument<string>("prefix") { Description = "What the keys of the queue begin with." };
-        const string does = "Delete the first key with a prefix, and show it.";
+        var prefix = new Argument<string>("prefix") { Description = "The queue's key prefix." };
+        const string does = "Delete the first key of a queue, and show the key and its value.";
         return words.Make(
             new("take", does) { prefix, words.From, words.To, words.Reverse },
             (parsed, _) =>
@@ -135,23 +138,23 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
     {
         var prefix = new Argument<string>("prefix")
         {
-            Description = "Only keys that begin with this prefix.",
+            Description = "Only keys with this prefix.",
             DefaultValueFactory = _ => "",
         };
         var keysOnly = new Option<bool>("--keys-only") { Description = "Omit the values." };
-        var snapshot = new Option<bool>("--snapshot") { Description = "Begin with everything that exists." };
+        var snapshot = new Option<bool>("--snapshot") { Description = "Show all existing keys first." };
         var count = new Option<int?>("--count")
         {
-            Description = "End after this many changes.",
+            Description = "Exit after this many changes.",
             HelpName = "changes",
         };
         var history = new Option<bool>("--history")
         {
-            Description = "Show every revision that the keys keep, and report the others as gaps.",
+            Description = "Show every retained revision, and report missing revisions as gaps.",
         };
         var skipRenewals = new Option<bool>("--skip-renewals")
         {
-            Description = "Omit a change that leaves the value as it was shown, such as a touch.",
+            Description = "Skip changes that leave the value as last shown, such as a touch.",
         };
         const string does = "Show changes as they happen, until Ctrl-C.";
         return words.Make(

@@ -12,7 +12,7 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         var ranges = new RangeCommandLine(terminal, words);
         yield return Write("set", "Store a value.", OperationTable.Put);
         yield return Get();
-        yield return Write("upd", "Replace a value that exists.", OperationTable.Put, Condition.Exists);
+        yield return Write("upd", "Replace the value of an existing key.", OperationTable.Put, Condition.Exists);
         yield return ranges.Delete();
         foreach (var row in OperationTable.All)
             if (row.Help is { } help)
@@ -22,8 +22,8 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
         yield return Push();
         yield return ranges.Take();
         yield return ranges.Clear();
-        yield return Count("incr", "Add to a number; an absent key counts as 0.", by => by);
-        yield return Count("decr", "Subtract from a number.", by => -by);
+        yield return Count("incr", "Increment a number; an absent key counts as 0.", by => by);
+        yield return Count("decr", "Decrement a number.", by => -by);
         yield return Plain(
             "ttl", "Show the remaining time to live.", key => new StoreCommand.TimeToLive(key));
         yield return Touch();
@@ -67,13 +67,13 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
     {
         var revision = new Option<long?>("--revision")
         {
-            Description = "The value at this revision, from the key's history.",
+            Description = "Read this revision from the key's history.",
             HelpName = "revision",
         };
         revision.RequireRevision();
         var settled = new Option<bool>("--settled")
         {
-            Description = "First decide earlier changes whose outcome was unknown.",
+            Description = "First settle any earlier changes whose outcome is unknown.",
         };
         return words.Make(
             new("get", "Show the value of a key.") { words.Key, words.Raw, revision, settled },
@@ -87,8 +87,8 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
 
     private Command Push()
     {
-        var prefix = new Argument<string>("prefix") { Description = "What the keys of the sequence begin with." };
-        const string does = "Store a value under the next numbered key with a prefix, and show that key.";
+        var prefix = new Argument<string>("prefix") { Description = "The sequence's key prefix." };
+        const string does = "Store a value under the next key of a sequence, and show that key.";
         var command = new Command("push", does) { prefix, words.Value, words.Ttl, words.Type };
         return words.Make(command, async (parsed, cancellation) =>
         {
@@ -125,7 +125,7 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
             CustomParser = result => OptionParsing.TimeToLive(result) ?? 0,
         };
         return words.Make(
-            new("touch", "Set the time to live, from now; the value is kept.") { words.Key, seconds },
+            new("touch", "Set a new time to live without changing the value.") { words.Key, seconds },
             (parsed, _) => Task.FromResult<StoreCommand>(StoreCommand.Write.Of(
                 OperationTable.Touch, parsed.GetRequiredValue(words.Key), ttl: parsed.GetValue(seconds))));
     }
@@ -146,10 +146,10 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
     {
         var pairs = new Argument<string[]>(StrayOptions.Pairs)
         {
-            Description = "Alternating keys and values; values as in set.",
+            Description = "Alternating keys and values. Values take the same forms as in 'kv set'.",
             Arity = ArgumentArity.OneOrMore,
         };
-        const string does = "Store several values, each independently.";
+        const string does = "Store several values, not atomically.";
         return words.Make(
             new("mset", does) { pairs }, async (parsed, cancellation) =>
             {
@@ -171,7 +171,7 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
             Description = $"A file with JSON such as {TransactionOperation.Example}; - is standard input.",
             DefaultValueFactory = _ => "-",
         };
-        const string does = "Compare keys, then read and change several atomically.";
+        const string does = "Run a transaction: check conditions, then read and write atomically.";
         return words.Make(new("txn", does) { file }, async (parsed, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);

@@ -30,7 +30,7 @@ internal sealed class StoreWords(Terminal terminal)
         new("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
 
     public Option<bool> IfAbsent { get; } =
-        new("--if-absent") { Description = "Only if there is no such key." };
+        new("--if-absent") { Description = "Only if the key does not exist." };
 
     public Option<double?> Ttl { get; } = new("--ttl")
     {
@@ -41,25 +41,25 @@ internal sealed class StoreWords(Terminal terminal)
 
     public Option<string?> Type { get; } = new("--type")
     {
-        Description = "Media type to store with the value; application/json checks that it is JSON.",
+        Description = "The value's media type; with application/json, the value is validated.",
         HelpName = "type",
     };
 
     public Option<string?> From { get; } = new("--from")
     {
-        Description = "Only this key and higher ones.",
+        Description = "The lower bound of the key range (inclusive).",
         HelpName = "key",
     };
 
     public Option<string?> To { get; } = new("--to")
     {
-        Description = "Only keys below this one.",
+        Description = "The upper bound of the key range (exclusive).",
         HelpName = "key",
     };
 
-    public Option<bool> Reverse { get; } = new("--reverse") { Description = "Begin with the highest key." };
+    public Option<bool> Reverse { get; } = new("--reverse") { Description = "Use descending key order." };
 
-    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask." };
+    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask for confirmation." };
 
     public static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
 

@@ -19,7 +19,7 @@ internal sealed class TokenCommands(Terminal terminal)
     };
 
     public Command All() =>
-        new("token", "Create, list and revoke the tokens of clients.")
+        new("token", "Create, list and revoke access tokens.")
         {
             Create(), List(), Revoke(), Bootstrap(),
         };
@@ -35,10 +35,10 @@ internal sealed class TokenCommands(Terminal terminal)
         role.AcceptOnlyFromAmong("read", "write", "admin");
         var prefix = new Option<string[]>("--prefix")
         {
-            Description = "Only keys that begin with this, such as app/; may be repeated. Without it, all keys.",
+            Description = "Limit the token to a key prefix, such as app/; may be repeated. Default: all keys.",
         };
         var application = ClientOptions.NewApplication();
-        application.Description = "Only keys of this application.";
+        application.Description = "Limit the token to the keys of this application.";
         var command = new Command("create", "Create a token and show it once.")
         {
             name, role, prefix, application, _out,
@@ -50,7 +50,7 @@ internal sealed class TokenCommands(Terminal terminal)
 
     private Command Bootstrap()
     {
-        const string does = "Create the first token, 'admin', with the certificate of a node on its machine.";
+        const string does = "Create the first token, 'admin'. Run this on a node's machine.";
         return With(new("bootstrap", does) { _out }, (parsed, connection, json, cancellation) =>
             connection.Client.Access.Certificate is null
                 ? throw CliException.Usage(
@@ -60,7 +60,7 @@ internal sealed class TokenCommands(Terminal terminal)
     }
 
     private Command List() => With(
-        new("list", "Show the tokens, without their secrets."),
+        new("list", "List the tokens, without their secrets."),
         async (_, connection, json, cancellation) =>
         {
             var reply = await connection.Client.SendAndCheckAsync(
@@ -73,7 +73,7 @@ internal sealed class TokenCommands(Terminal terminal)
     private Command Revoke()
     {
         var name = NameArgument();
-        const string does = "Revoke a token; every node refuses it after 10 seconds at most.";
+        const string does = "Revoke a token; every node rejects it after 10 seconds at most.";
         return With(new("revoke", does) { name }, async (parsed, connection, json, cancellation) =>
         {
             var revoked = parsed.GetRequiredValue(name);
@@ -166,7 +166,7 @@ internal sealed class TokenCommands(Terminal terminal)
     }
 
     private static Argument<string> NameArgument() =>
-        new("name") { Description = "What the token is for: letters, digits and hyphens." };
+        new("name") { Description = "A name for the token: letters, digits and hyphens." };
 
     private Command With(
         Command command, Func<ParseResult, Connection, bool, CancellationToken, Task> run)

@@ -45,18 +45,18 @@ internal static class ExitCode
     public const string Help =
         """
         Exit codes:
-          0  done
-          1  wrong usage, or input that was rejected
+          0  success
+          1  incorrect usage, or rejected input
           2  no such key
-          3  the condition was not met (server start: running, but not ready;
-             verify: not complete;
-             node: canceled, or done but a new node does not serve;
+          3  a condition was not met (server start: running, but not ready;
+             verify: incomplete;
+             node: canceled, or finished but a new node is not serving;
              lock, elect: not acquired in time)
-          4  no node answered or could serve it: definitely not applied
-          5  outcome unknown: it may have taken effect, or may still
+          4  no node could serve the request: definitely not applied
+          5  outcome unknown: the change may have taken effect, or may do so later
           6  an internal error in a node or in this tool
-          7  verify: replicas differ, and that could not be repaired;
-             doctor: something is wrong
+          7  verify: replicas differ and could not be repaired;
+             doctor: a problem was found
          75  lock, elect: the lock was lost
          78  config check: a node would not start with these options
         130  interrupted (Ctrl-C)
