@@ -30,8 +30,9 @@ internal sealed record Setting(string Path, string Value, int Source)
 
     /// <summary>
     /// Reads a list, which each source may give as an array or as a string with commas. A later string, or a later
-    /// array that is numbered from 0 without gaps, replaces the list. Other entries replace those with their index.
-    /// An empty string, as from an unset variable, undoes only an earlier string.
+    /// array that is numbered from 0 without gaps, replaces the list, because .NET's usual merge by index could mix two
+    /// clusters. Other entries replace those with their index. An empty string, as from an unset variable, undoes only
+    /// an earlier string.
     /// </summary>
     /// <param name="isPositional">
     /// Whether the position of an entry has a meaning. Then empty entries are kept, and a later array never drops the

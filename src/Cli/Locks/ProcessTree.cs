@@ -47,8 +47,8 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
     }
 
     /// <summary>
-    /// Makes kv the parent of the orphans of a command that it is about to start. A signal to the process group can end
-    /// a shell before kv has seen its children.
+    /// On Linux, makes kv adopt the orphans of the command that it is about to start, because a signal to the whole
+    /// process group can end a shell before kv has seen its children.
     /// </summary>
     /// <returns>The processes that exist already, and so are not the command's; null except on Linux.</returns>
     public static IReadOnlySet<(int Id, string Began)>? AdoptOrphans()
@@ -191,7 +191,7 @@ internal sealed class ProcessTree(int root, TimeProvider time, IReadOnlySet<(int
         }
     }
 
-    /// <summary>Whether a child of kv belongs to the command. A daemon does not: it has its own session.</summary>
+    /// <summary>Whether a child of kv belongs to the command. One with its own session counts as a daemon.</summary>
     private bool IsAdopted(Row child) =>
         earlier?.Contains(child.Identity) == false && SessionOf(child.Id) == SessionOf(0);
 

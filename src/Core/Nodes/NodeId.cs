@@ -1,7 +1,8 @@
 namespace OrleansKv;
 
 /// <summary>
-/// A node's name: one letter, A to Z. The alphabetical order breaks ties between ballots.
+/// A node's name: one letter, A to Z. It takes one byte in every ballot, where alphabetical order breaks ties. Nodes
+/// have no separate display names, because logs and tables would then disagree.
 /// </summary>
 public readonly record struct NodeId(byte Number) : IComparable<NodeId>
 {

@@ -1,17 +1,18 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Tells a client that reads its responses slowly from one that has stopped reading.</summary>
+/// <summary>Distinguishes a client that reads its responses slowly from one that has stopped reading.</summary>
 /// <remarks>
-/// A pending flush proves nothing. Linux wakes a sender only when a third of the socket's buffer is free, and that
-/// buffer grows to 4 MiB. So progress is measured by the bytes that the client has acknowledged.
+/// Progress is measured by the bytes that the client has acknowledged. A pending flush proves nothing: Linux wakes a
+/// sender only when a third of the socket's buffer is free, and that buffer grows to 4 MiB. TCP_NOTSENT_LOWAT is no
+/// alternative, because responses that the kernel could have absorbed would then hold the node's memory.
 /// </remarks>
 public sealed class ReaderPace(Admission admission, LimitOptions limits, TimeProvider time)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Waits for a flush as long as the client keeps reading: within each <see cref="Admission.SendTimeout"/>, it must
-    /// take what the minimum rate demands, or a whole chunk if it holds something that is scarce.
+    /// Waits for a flush as long as the client keeps reading. Within each <see cref="Admission.SendTimeout"/>, the
+    /// client must read at the minimum rate, or read a whole chunk if its response holds a scarce resource.
     /// </summary>
     /// <param name="acknowledged">
     /// Returns the bytes that the client has acknowledged so far, or zero if that is unknown. The flush itself must

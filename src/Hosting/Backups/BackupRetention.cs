@@ -4,7 +4,8 @@ namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
 /// Selects the backups to keep: the newest ones, the last nonempty point-in-time snapshot, the last before each recent
-/// clear, and any with at least twice as many keys as every later one, as before a mass delete.
+/// clear, and any with at least twice as many keys as every later one, as before a mass delete. Several clears are
+/// covered, because a restore may need a second clear; covering all of them would fill the folder.
 /// </summary>
 internal static class BackupRetention
 {

@@ -8,7 +8,8 @@ namespace OrleansKv.Hosting.Backups;
 
 /// <summary>
 /// Writes one backup per interval to the node's backup folder. The files are its only state, so a restart changes
-/// nothing, no node depends on another, and nodes that share a folder make one backup together.
+/// nothing, and nodes that share a folder make one backup together. No node is elected to make the backups, because
+/// nodes with separate folders would then have gaps.
 /// </summary>
 /// <param name="clearEpoch">Returns a number that increases with each clear of the store.</param>
 /// <param name="completed">Called after each backup.</param>
