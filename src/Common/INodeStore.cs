@@ -20,7 +20,7 @@ public interface INodeStore : IKeyValueStore
     /// </summary>
     ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
 
-    /// <summary>How long a deleted key is kept at least, with the ids of its last changes: timing.grace.</summary>
+    /// <summary>The minimum time for which a tombstone and its operation ids are kept: timing.grace.</summary>
     TimeSpan Grace => TimeSpan.MaxValue;
 
     /// <summary>Access to the histories of keys; null if this store keeps none.</summary>
@@ -31,8 +31,8 @@ public interface INodeStore : IKeyValueStore
     /// The time by this node's clock at which to give up, or none. The operation timeout applies in any case.
     /// </param>
     /// <returns>
-    /// Committed without a value if the plan's last decision took effect. Committed with a value, the stored result, if
-    /// an earlier request with this id did. TooLong if a limit is exceeded; otherwise the same failures as a change.
+    /// Committed without a value if the plan's last decision took effect. Committed with the stored result as its value
+    /// if an earlier attempt took effect. TooLong if a limit is exceeded; otherwise the same failures as a change.
     /// </returns>
     ValueTask<WriteResult> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
 
@@ -48,17 +48,17 @@ public interface INodeStore : IKeyValueStore
     ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
 
     /// <summary>
-    /// A number that no revision issued before the call exceeds, including those of deleted and cleared keys and of
-    /// applications.
+    /// Returns an upper bound for all revisions issued before the call, including those of deleted keys, cleared keys
+    /// and application keys.
     /// </summary>
     /// <returns>Null if it cannot be determined at present.</returns>
     ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Runs one step of raising the lower bound for the revisions of new keys. After the last step, a key that has had
-    /// no value since the first step begins above that bound. No value changes, and every step may be retried.
+    /// Runs one step of raising the revision floor, the lower bound for new keys' revisions. After the last step, a key
+    /// that has had no value since the first step begins above the floor. No value changes, and steps may be retried.
     /// </summary>
-    /// <param name="prefix">The stored keys for which that holds; empty: all ordinary keys.</param>
+    /// <param name="prefix">The prefix of the stored keys that are affected; empty for all ordinary keys.</param>
     /// <param name="cursor">From the previous step; null for the first.</param>
     ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken);
@@ -67,8 +67,8 @@ public interface INodeStore : IKeyValueStore
     /// <param name="prefix">
     /// A prefix of stored keys; empty: all ordinary keys, and then those of all applications.
     /// </param>
-    /// <param name="cursor">From the previous page; null: the instant is now.</param>
-    /// <param name="reader">The name of a caller that gets only a share of the snapshots; null for an admin.</param>
+    /// <param name="cursor">From the previous page; null to take a new snapshot now.</param>
+    /// <param name="reader">The name of a non-admin caller, whose snapshots are limited; null for an admin.</param>
     ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken,
         string? reader = null) =>

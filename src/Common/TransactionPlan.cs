@@ -3,7 +3,7 @@ namespace OrleansKv;
 /// <summary>
 /// A transaction as the store runs it: its keys, and a function that computes updates from their states.
 /// </summary>
-/// <param name="Keys">Distinct, at least one; all ordinary, or all of applications.</param>
+/// <param name="Keys">At least one, and distinct; either all ordinary keys or all application keys.</param>
 /// <param name="MayWrite">The indexes of the keys that may be updated. If empty, nothing is locked or written.</param>
 /// <param name="Decide">
 /// Computes the updates from a consistent view of the keys, and the time from which a time to live counts. It may be
@@ -33,8 +33,8 @@ public sealed record TransactionPlan(
     public bool MayBeRetried => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
 
     /// <summary>
-    /// Decides, for a retry, that no earlier attempt has committed. Its argument tells whether the key at an index was
-    /// definitely not written by such an attempt. If null, that must be true of every key in <see cref="MayWrite"/>.
+    /// Decides, for a retry, whether an earlier commit is ruled out. Its argument tells whether the key at an index was
+    /// definitely not written by an earlier attempt. If null, every key in <see cref="MayWrite"/> must pass that test.
     /// </summary>
     public Func<Func<int, bool>, bool>? IsRuledOut { get; init; }
 
@@ -61,7 +61,7 @@ public sealed record TransactionPlan(
     /// <summary>The maximum total size of the values that the transaction may return, in bytes.</summary>
     public long MaxReadBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Whether the decision limits its own answer, so that the keys may hold more than that.</summary>
+    /// <summary>Whether the decision bounds its own response, so that the values may exceed the read limit.</summary>
     public bool LimitsItsAnswer { get; init; }
 
     /// <summary>The maximum total size of the values of the transaction's keys, in bytes.</summary>
@@ -80,7 +80,7 @@ public enum Sharing
     /// <summary>The transaction may run in a group with others, and is retried until its deadline.</summary>
     Usual,
 
-    /// <summary>The transaction's decision takes long, so it joins no group.</summary>
+    /// <summary>The transaction is slow to decide, so it never joins a group commit.</summary>
     Alone,
 
     /// <summary>
@@ -90,8 +90,8 @@ public enum Sharing
 }
 
 /// <summary>The state of a key as a transaction sees it. A value past its expiry counts as absent.</summary>
-/// <param name="Value">Null if it has none.</param>
-/// <param name="Revision">An update gives the key the next one.</param>
+/// <param name="Value">Null if the key has no value.</param>
+/// <param name="Revision">The key's current revision. An update increments it.</param>
 public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
     /// <summary>
@@ -112,7 +112,7 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
 
 /// <summary>
 /// A version that differs after every change of a key, including a deletion or a clear. For a key that was never
-/// written this holds only for half of timing.grace: after that, a later deletion may have been erased.
+/// written, this holds only for half of timing.grace: after that, it may have been created, deleted and erased.
 /// </summary>
 /// <param name="Revision">0: no change of the key is known.</param>
 public readonly record struct KeyVersion(long Epoch, long Revision);

@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 internal interface IProposerClock
 {
     /// <summary>
-    /// Whether this node has reached every voter for minutes, so that no clock can have been ahead unnoticed.
+    /// Whether every voter has been reachable for minutes, so that no fast clock can have gone unnoticed.
     /// </summary>
     bool HasWatchedAllClocks { get; }
 
@@ -17,6 +17,6 @@ internal interface IProposerClock
     bool MayBeMisdated(Change change);
 
     /// <summary>Decides whether a stored time is from a wrong clock, and may be replaced (rule R151).</summary>
-    /// <returns>If so, the latest time of the store, read during this call; otherwise null.</returns>
+    /// <returns>If so, the upper bound of the store's time, read during this call; otherwise null.</returns>
     long? CorrectionOf(long stored);
 }

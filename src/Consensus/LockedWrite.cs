@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 /// </param>
 public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
 {
-    /// <summary>The value for <see cref="Entry.LogRevision"/>; 0: the transaction was no retry.</summary>
+    /// <summary>The value for <see cref="Entry.LogRevision"/>; 0 if the transaction is not a retry.</summary>
     public long LogRevision { get; init; }
 
     /// <summary>The changes that earlier transactions of the same group commit made to this key (rule R113).</summary>
@@ -34,6 +34,6 @@ public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Cha
     internal WrittenValue Written => new(Value, ExpiresAt, IsTaken ? HistoryCut.Taken : HistoryCut.None);
 }
 
-/// <summary>What one change leaves in its entry.</summary>
+/// <summary>The value and expiry that one change of a group commit wrote to its key.</summary>
 /// <param name="Drops">If not none, the key drops its history, for this reason.</param>
 internal readonly record struct WrittenValue(Value? Value, long ExpiresAt, HistoryCut Drops);

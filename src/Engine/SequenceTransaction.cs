@@ -8,9 +8,9 @@ namespace OrleansKv.Engine;
 /// used twice.
 /// </summary>
 /// <remarks>
-/// A key remembers only its last few operation ids, so the head of a busy sequence would forget one within
-/// milliseconds. So each id has a key of its own, whose tombstone keeps the position for a retry: no listing or backup
-/// shows it, and it is erased like any other.
+/// A key remembers only its last few operation ids, so the head of a busy sequence would forget an id within
+/// milliseconds. Each id therefore gets its own receipt key, whose tombstone stores the position for a retry. No
+/// listing or backup shows that tombstone, and it is erased like any other.
 /// </remarks>
 /// <param name="pushes">The pushes, each already checked against its own caller's permissions and limits.</param>
 internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<Push> pushes)
@@ -28,7 +28,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private const int MaxPushes = (Limits.SmallTransactionKeys - 1) / 2;
 
     /// <summary>
-    /// The most bytes of values in one transaction; the rest of the record's 1 MiB is enough for the longest keys.
+    /// The most bytes of values in one transaction. The rest of the 1 MiB commit record is left for the keys.
     /// </summary>
     private const int MaxBytes = Limits.ValueBytes / 2;
 
@@ -193,7 +193,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
             To = SequenceKeys.KeyAt(prefix.Text, long.MaxValue),
             Descending = true,
         };
-        // Other keys may sort among the entries. If they are many, taken keys are skipped as they are met.
+        // Unrelated keys may sort among the entries. If too many do, give up: later attempts skip used positions.
         for (var pages = 0; pages < MaxPushes; pages++)
         {
             var page = (await engine.ListAsync(_caller, query, CancellationToken.None)).OrThrow();

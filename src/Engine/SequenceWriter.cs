@@ -83,7 +83,7 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
 
     public Change Put => put;
 
-    /// <summary>The refusal that applies unless an earlier attempt has committed; null if there is none.</summary>
+    /// <summary>The error to return unless an earlier attempt has committed; null if there is none.</summary>
     public Refusal? RefusalIfNew { get; init; }
 
     public bool HasId => put.Id != default;

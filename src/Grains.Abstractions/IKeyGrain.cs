@@ -6,10 +6,10 @@ namespace OrleansKv.Grains;
 /// One key of the store: the virtual actor that holds its value, answers its gets and proposes its changes.
 /// </summary>
 /// <remarks>
-/// The grain's string key is the store's key. Requests interleave; the grain orders the changes itself. A
-/// call that is canceled ends with an <see cref="OperationCanceledException"/>; its change may have taken
-/// effect. In an Orleans client that AddOrleansKv or UseGateways has set up, a call is retried under the id of its
-/// change when a node is lost, and ends with a result instead of an exception of Orleans.
+/// The grain's string key is the store's key. Requests interleave; the grain orders the changes itself. A canceled call
+/// throws <see cref="OperationCanceledException"/>, but its change may have taken effect. If the Orleans client was set
+/// up with AddOrleansKv or UseGateways, a call that loses its node is retried with the same operation id, and returns a
+/// result instead of throwing an Orleans exception.
 /// </remarks>
 [Alias("OrleansKv.Key")]
 public interface IKeyGrain : IGrainWithStringKey
@@ -19,13 +19,13 @@ public interface IKeyGrain : IGrainWithStringKey
     [Alias("Get")]
     Task<KeyRead> GetAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Reads the revisions that the key has kept, linearizably.</summary>
+    /// <summary>Reads the key's history, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("History")]
     Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
 
-    /// <summary>Applies one change. Committed means: on the disks of a majority.</summary>
+    /// <summary>Applies one change. A committed change is on the disks of a majority of the nodes.</summary>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>
     /// <exception cref="ArgumentException">The change is malformed, or over a limit.</exception>
     [AlwaysInterleave]

@@ -7,9 +7,8 @@ namespace OrleansKv.Grains;
 /// fails over if the key's owner is down.
 /// </summary>
 /// <remarks>
-/// A call that is canceled ends with an <see cref="OperationCanceledException"/>; its change may have taken
-/// effect. Text that is not a valid key is an <see cref="ArgumentException"/>. Calls are retried as those of
-/// <see cref="IKeyGrain"/> are.
+/// A canceled call throws <see cref="OperationCanceledException"/>, but its change may have taken effect. An invalid
+/// key throws <see cref="ArgumentException"/>. Calls are retried in the same way as those of <see cref="IKeyGrain"/>.
 /// </remarks>
 [Alias("OrleansKv.Store")]
 public interface IStoreGrain : IGrainWithIntegerKey
@@ -28,14 +27,14 @@ public interface IStoreGrain : IGrainWithIntegerKey
     Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetSettledAsync)}.");
 
-    /// <summary>Reads the revisions that a key has kept, linearizably.</summary>
+    /// <summary>Reads a key's history, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("History")]
     Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
 
     /// <summary>
-    /// Applies one change through the key's grain. Committed means: on the disks of a majority.
+    /// Applies one change through the key's grain. A committed change is on the disks of a majority of the nodes.
     /// </summary>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>
     [AlwaysInterleave]
@@ -53,8 +52,8 @@ public interface IStoreGrain : IGrainWithIntegerKey
 
     /// <summary>Deletes everything, atomically.</summary>
     /// <remarks>
-    /// When a connection breaks, Orleans may send a call again that has taken effect, and this one would then delete
-    /// what was written since. <see cref="BeginClearAsync"/> and <see cref="ClearEpochAsync"/> prevent that.
+    /// When a connection breaks, Orleans may resend a call that has already taken effect. A resent clear would delete
+    /// everything written since. <see cref="BeginClearAsync"/> and <see cref="ClearEpochAsync"/> prevent that.
     /// </remarks>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>
     [AlwaysInterleave]
@@ -91,7 +90,7 @@ public interface IStoreGrain : IGrainWithIntegerKey
 
     /// <summary>Lists one page of keys in byte order, each read linearizably.</summary>
     /// <param name="after">The cursor of the previous page; null for the first page.</param>
-    /// <param name="limit">The most keys; their values are sent in one message.</param>
+    /// <param name="limit">The maximum number of keys. All their values are sent in one message.</param>
     [AlwaysInterleave]
     [Alias("List")]
     Task<KeyPage> ListAsync(

@@ -10,7 +10,7 @@ namespace OrleansKv.Grains;
 internal interface ITransactionGrain : IGrainWithIntegerKey
 {
     /// <summary>Runs a transaction.</summary>
-    /// <exception cref="ArgumentException">It is not valid; nothing was changed.</exception>
+    /// <exception cref="ArgumentException">The transaction is invalid; nothing was changed.</exception>
     [AlwaysInterleave]
     [Alias("Transact")]
     Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken = default);
@@ -36,7 +36,7 @@ internal sealed record TransactionStep([property: Id(0)] string Key, [property: 
 
 /// <summary>How a transaction ended, in the form sent between processes.</summary>
 /// <param name="Succeeded">Whether the comparisons held.</param>
-/// <param name="RefusedAt">The index of the operation whose failure is the outcome.</param>
+/// <param name="RefusedAt">The index of the operation that made the transaction fail.</param>
 [GenerateSerializer, Immutable, Alias("OrleansKv.TransactionReply")]
 internal sealed record TransactionReply(
     [property: Id(0)] KeyWrite Outcome, [property: Id(1)] bool Succeeded, [property: Id(2)] StepResult[] Results,

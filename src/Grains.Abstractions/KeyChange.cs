@@ -7,8 +7,8 @@ public sealed class KeyChange
     private static readonly long LatestExpiry = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     /// <summary>
-    /// The high 64 bits of the operation id, by which a retry is recognized. The two halves are never both 0. Set
-    /// the highest bit: without it, a retry that states no <see cref="Age"/> is recognized only for 16 later changes.
+    /// The high 64 bits of the operation id, by which a retry is recognized. The id must not be 0. Set the highest bit:
+    /// otherwise a retry without an <see cref="Age"/> is recognized only until the key has changed 16 more times.
     /// </summary>
     [Id(0)] public ulong IdHigh { get; init; }
 
@@ -51,9 +51,8 @@ public sealed class KeyChange
     [Id(11)] public long Ttl { get; init; }
 
     /// <summary>
-    /// For a retry after a lost answer, the milliseconds since the first attempt was sent. The store then does not
-    /// apply the change a second time although the key has forgotten its id. 0: this is the first attempt, or it is not
-    /// known.
+    /// For a retry after a lost response, the milliseconds since the first attempt was sent; otherwise, or if unknown,
+    /// 0. With it, the store avoids applying the change twice even if the key no longer remembers the operation id.
     /// </summary>
     [Id(12)] public long Age { get; init; }
 

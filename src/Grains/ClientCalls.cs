@@ -50,8 +50,8 @@ internal static class ClientCalls
     }
 
     /// <summary>
-    /// Returns the answer to a change that was refused for overload; otherwise null. It must not be an exception, which
-    /// clients count as a lost answer.
+    /// Returns the response to a change that was rejected for overload; otherwise null. The rejection is not thrown,
+    /// because clients treat an exception as a lost response.
     /// </summary>
     public static KeyWrite? IfOverloaded(Refusal? refusal) => refusal is Refusal.Overloaded
         ? new() { Kind = WriteKind.NotApplied, Reason = refusal.Message, IsOverloaded = true }

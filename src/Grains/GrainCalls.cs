@@ -9,9 +9,9 @@ using OrleansKv.Replication.Operations.Reads;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Sends the node's calls to the key grains of its own silo, while the silo is active. Nodes call only their own
-/// grains: operations from other nodes arrive in the stream between the replicas. So no call that this node could still
-/// answer is lost with another silo.
+/// Sends the node's calls to the key grains of its own silo, while the silo is active. A node never calls a remote
+/// grain: operations travel between nodes on the peer stream. So the death of another silo loses no call that this node
+/// could still answer.
 /// </summary>
 internal sealed class GrainCalls(
     ReplicaHost host, IGrainFactory grains, GrainInterfaceTypeResolver types, ActiveNodes nodes)
@@ -40,12 +40,12 @@ internal sealed class GrainCalls(
     {
         try
         {
-            // An activation of this node's former silo may have outlasted it.
+            // Do not reuse the reference of an activation left over from this node's previous silo.
             call(active is KeyGrain grain && grain.IsOf(grains) ? grain.Reference : GrainOf(key), argument);
         }
         catch (Exception e) when (e is ObjectDisposedException || host.Proposers.Grains != this)
         {
-            // The silo has just stopped. The call counts as lost, and the node carries it out itself.
+            // The silo has just stopped. The call is treated as lost, so the node runs the operation without a grain.
         }
     }
 

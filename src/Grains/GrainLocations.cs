@@ -45,8 +45,8 @@ internal sealed class GrainLocations(ReplicaHost host, ActiveNodes nodes, ILocal
     }
 
     /// <summary>
-    /// Returns the silo for a key's grain: that of the key's owner, or the local silo if this node has the key in its
-    /// cache. A node has it there when it acts as the owner for an operation that another node has forwarded.
+    /// Returns the silo for a key's grain: the owner's silo, or the local one if the key is in this node's proposer
+    /// cache. That happens when this node stands in for the owner on an operation forwarded by another node.
     /// </summary>
     private SiloAddress SiloOfKey(GrainId grain) =>
         Key.TryCreateAny(grain.Key.ToString(), out var key, out _) && !host.Proposers.Cache.Contains(key)

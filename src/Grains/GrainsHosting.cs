@@ -21,7 +21,7 @@ public static class GrainsHosting
     private const int MaxForwards = 16;
 
     /// <summary>
-    /// The size of Orleans' cache of locations. Only its system grains use it, because those of the store are computed.
+    /// The size of Orleans' location cache. Only system grains use it, since the store computes its grains' locations.
     /// </summary>
     private const int CachedLocations = 1000;
 
@@ -30,7 +30,7 @@ public static class GrainsHosting
     /// silo is active, the replica's store calls them.
     /// </summary>
     /// <param name="view">The status that the node reports, through every interface.</param>
-    /// <param name="store">Tells the silos of this store from those of others.</param>
+    /// <param name="store">Distinguishes this store's silos from those of other stores.</param>
     public static ISiloBuilder AddOrleansKvGrains(
         this ISiloBuilder silo, ReplicaHost host, StoreEngine engine, IClusterView view, IStoreSilos store)
     {
@@ -39,7 +39,7 @@ public static class GrainsHosting
         silo.Services.PostConfigure<GrainTypeOptions>(o => o.Classes.RemoveWhere(
             grain => grain.Assembly != typeof(KeyGrain).Assembly && grain.Assembly != typeof(Silo).Assembly));
         silo.Configure<SiloMessagingOptions>(o => o.MaxForwardCount = MaxForwards);
-        // Orleans would send a diagnosis to each client whose watch the node holds on purpose.
+        // Watches are long polls. Without this, Orleans would report each of them to its client as a slow request.
         silo.Configure<SiloMessagingOptions>(o => o.RequestProcessingWarningTime += KeyWatch.LongestWait);
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = CachedLocations);
         silo.Services.AddKeyedSingleton<TimeProvider>(

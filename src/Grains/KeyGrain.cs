@@ -87,8 +87,8 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
         ClientCalls.ChangeAsync(engine, ClientCalls.Client, ActiveKey.Key.Text, change, cancellationToken);
 
     /// <summary>
-    /// Deactivates the grain from a pool thread. The caller may be another grain that is activating, which holds its
-    /// own lock and must not take this one's.
+    /// Deactivates the grain from a thread pool thread. The caller may be another grain that is activating, which holds
+    /// its own lock and must not take this grain's lock.
     /// </summary>
     void IKeyActivation.Evict() =>
         ThreadPool.UnsafeQueueUserWorkItem(static grain => grain.Deactivate(), this, preferLocal: false);

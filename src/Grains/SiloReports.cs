@@ -16,7 +16,7 @@ public static class SiloReports
     private static readonly ConcurrentDictionary<(NodeId Node, NodeSet Owners), double> Shares = new();
 
     /// <summary>
-    /// Adds each node's silo and gateway, and the nodes that own keys. Clients track the cluster by the last two.
+    /// Adds each node's silo and gateway, and the key owners. Clients use the gateways and owners to track the cluster.
     /// </summary>
     /// <param name="membership">Orleans' view of the silos; null while this node's silo is not up.</param>
     public static ClusterStatus WithSilos(

@@ -20,7 +20,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     private Caller Client { get; set; } = ClientCalls.Client;
 
     /// <summary>
-    /// Notes which client is calling, so that an overloaded node can give each its share, and accounts for the answer.
+    /// The call filter: identifies the client, for fair sharing under overload, and charges the response's memory.
     /// </summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {

@@ -3,12 +3,12 @@ using OrleansKv.Engine;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// The memory of a large answer that waits for its client's connection. Orleans queues any number of answers there, so
-/// they must keep counting toward the budget after their calls have returned.
+/// The memory reserved for a large response that is queued on its client's connection. Orleans does not bound that
+/// queue, so responses must keep counting toward the memory budget after their calls have returned.
 /// </summary>
 internal sealed class UnsentAnswer : IDisposable
 {
-    /// <summary>When the memory is freed at the latest. Orleans drops an answer whose client is gone.</summary>
+    /// <summary>The longest time to hold the memory. Orleans drops a response whose client is gone.</summary>
     private static readonly TimeSpan MaxLife = TimeSpan.FromSeconds(5);
 
     private readonly Admission _admission;

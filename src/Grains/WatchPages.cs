@@ -14,7 +14,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
     private const int MaxBytes = 1024 * 1024;
 
     /// <summary>
-    /// The long-poll time added for each waiting call, so that all idle watches together make about 500 calls a second.
+    /// The long-poll time added per waiting call, so that all idle watches together make about 500 calls per second.
     /// </summary>
     private static readonly TimeSpan WaitPerCall = TimeSpan.FromMilliseconds(2);
 
@@ -87,7 +87,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
         var page = new List<KeyEvent>();
         var bytes = 0;
         var began = engine.Time.GetTimestamp();
-        // A silo that stops waits for its calls, so the long ones end early.
+        // A stopping silo waits for its calls to finish, so long polls must end early.
         var stopping = ask.Hold > KeyWatch.ShortestWait ? _stopping.Token : CancellationToken.None;
         using var patience = new CancellationTokenSource(ask.Hold + KeyWatch.ShortestWait, engine.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, patience.Token, stopping);
@@ -96,7 +96,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
             while (page.Count < MaxEvents && bytes < MaxBytes)
             {
                 var next = watch.WaitAsync();
-                // Keep waiting inside a snapshot, which makes progress only from one of its own pages to the next.
+                // Do not end the page within a snapshot: its token advances only between the snapshot's own pages.
                 if (page.Count > 0 && !next.IsCompleted && !WatchHub.IsInSnapshot(page[^1].Token)) break;
                 if (!await next.WaitAsync(limit.Token)) return page.Count > 0 ? page : null;
                 var taken = watch.Take();
@@ -104,7 +104,7 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
                 if (isIdle && engine.Time.GetElapsedTime(began) + HeartbeatOf(ask) < ask.Hold) continue;
                 page.Add(KeyEvent.From(taken, ask.WithValues));
                 bytes += page[^1].Value?.Length ?? 0;
-                // Nothing follows these soon, and canceling a wait for more would cost several exceptions.
+                // No event is likely to follow soon, and canceling a further wait would cost several exceptions.
                 if (isIdle || taken.Kind == WatchKind.Ready) break;
             }
         }

@@ -7,8 +7,8 @@ namespace OrleansKv.Grains;
 internal sealed class WatchSessions(TimeProvider time)
 {
     /// <summary>
-    /// How long a watch is kept for its client's next call. A client that returns later gets a new watch, which does
-    /// not skip each key's next renewal.
+    /// How long a watch is kept for its client's next call. A client that returns later gets a new watch, which
+    /// delivers each key's next renewal instead of skipping it.
     /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
 
@@ -34,7 +34,7 @@ internal sealed class WatchSessions(TimeProvider time)
     public async ValueTask<PagedWatch?> TakeAsync(Guid id, WatchQuery query)
     {
         if (Remove(id) is not { } watch) return null;
-        // With a token, the request for a snapshot has no meaning.
+        // The snapshot flag is ignored, because it has no effect once there is a resume token.
         if (watch.Rest == query with { Snapshot = watch.Rest.Snapshot }) return watch;
         await watch.DisposeAsync();
         return null;

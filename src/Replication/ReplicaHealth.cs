@@ -22,7 +22,7 @@ internal sealed class ReplicaHealth(
 
     public bool IsReady => !own.IsYielding && !own.IsFilling && HasMajority;
 
-    /// <summary>Whether this node has a vote, and so do enough reachable peers for a majority.</summary>
+    /// <summary>Whether this node and its reachable peers include a voting majority, and this node votes.</summary>
     public bool HasMajority =>
         voters.HasVote && cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsVoting));
 
@@ -57,7 +57,7 @@ internal sealed class ReplicaHealth(
             if (!link.TrySend(news, _ => known.TrySetResult(), timeout)) return;
             await Task.WhenAny(KnownAsync(), cluster.Clock.PauseAsync(options.Timing.Round, cancellation));
 
-            // On the task itself, WhenAny would continue on the thread pool, which a simulated node does not have.
+            // Wrap the task, or WhenAny would continue on the thread pool, which a simulated node does not have.
             async Task KnownAsync() => await known.Task;
         }
     }
@@ -120,7 +120,7 @@ internal sealed class ReplicaHealth(
     private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var node = options.Node;
-        // Programs up to 0.4 recognize the first two by their opening words.
+        // Releases up to 0.4 recognize the first two messages by their opening words.
         if (voters.NoVoteReason is { } reason)
             return (ProblemCodes.NoVote, FirstStepWithoutVote() is { } first
                 ? $"{node} has no vote: {reason}. But first: {first}"
@@ -186,7 +186,7 @@ internal sealed class ReplicaHealth(
         var link = links.Find(node);
         var late = background.CatchUp.For(node);
         var isNamed = voters.Known is not { } known || known.Find(node) is not null;
-        // Between a voter and a node that is none, there are only hellos.
+        // A voter and a node outside the configuration exchange only hellos, so no status is known.
         if (link is null || !isNamed || voters.IsOutside)
         {
             var state = link is not { Connection.HasGreeted: true } ? "unreachable" : isNamed ? "up" : "not a voter";

@@ -59,7 +59,7 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     internal string? Tag { get; private init; }
 
     /// <summary>Rebuilds a condition from the fields in which it was sent.</summary>
-    /// <returns>Null if this program does not know it.</returns>
+    /// <returns>Null if this release does not know the condition.</returns>
     internal static Condition? From(ConditionKind kind, long revision, string? tag) =>
         kind <= ConditionKind.Revision && tag is null ? new(kind, revision)
         : tag is not null && FromTag(tag) is { } tagged && tagged.Kind == kind ? tagged

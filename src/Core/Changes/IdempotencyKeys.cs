@@ -28,8 +28,8 @@ public static class IdempotencyKeys
     }
 
     /// <summary>
-    /// A hash, never 0, of everything that a retry must repeat: another request with the same id is refused. It
-    /// covers the time to live, not the expiry, which differs between attempts.
+    /// Hashes the parts of a request that must be identical in a retry, so that a different request with the same id
+    /// can be rejected. Never 0. It covers the time to live rather than the expiry, which differs between attempts.
     /// </summary>
     /// <param name="ttl">Milliseconds; 0 never expires.</param>
     public static uint Fingerprint(Condition condition, Value? value, long ttl, ChangeKind kind, long by)

@@ -2,7 +2,7 @@ namespace OrleansKv;
 
 /// <summary>Allocates the operation ids of one process.</summary>
 /// <param name="start">
-/// A random id, new for each process. A count of restarts would not be unique: it begins again in an emptied folder.
+/// A random id, new for each process. A restart counter would not be unique, since it resets with the data folder.
 /// </param>
 public sealed class OperationIdAllocator(NodeId node, Guid start)
 {

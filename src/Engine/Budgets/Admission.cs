@@ -44,15 +44,15 @@ public sealed class Admission : IDisposable
     /// </summary>
     public long Served => Interlocked.Read(ref _served);
 
-    /// <summary>The number of requests so far whose clients were told that the node is overloaded.</summary>
+    /// <summary>The number of requests so far that were rejected because the node was overloaded.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>Called with <see cref="Refused"/> once a minute while requests are refused.</summary>
     public Action<long>? Warn { get; set; }
 
     /// <summary>
-    /// Whether the node is about to close its connections. Requests of many steps then start no further step, so that
-    /// they can still report what they have done.
+    /// Whether the node is about to close its connections. Multi-step requests then start no further step, so that they
+    /// can still report what they have done.
     /// </summary>
     public bool IsStopping { get => _isStopping; set => _isStopping = value; }
 
@@ -85,7 +85,7 @@ public sealed class Admission : IDisposable
 
     public void CountServed() => Interlocked.Increment(ref _served);
 
-    /// <summary>Records that a client was told that the node is overloaded, so that the operator learns it.</summary>
+    /// <summary>Counts a request that was rejected for overload, for the metrics and the warning.</summary>
     public void CountRefused()
     {
         var refused = Interlocked.Increment(ref _refused);
@@ -104,7 +104,7 @@ public sealed class Admission : IDisposable
         if (changeBytes is null) client = client with { IsReading = true };
         if (!TryRequest(client)) return null;
         if (changeBytes is not { } length) return new(this, client, null);
-        // A length over the limit is refused later, with another answer.
+        // A body over the size limit is rejected later, as too large rather than for overload.
         var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), hasArrived, client);
         if (place is not null) return new(this, client, place);
         EndRequest(client);
@@ -115,15 +115,15 @@ public sealed class Admission : IDisposable
     /// Admits a request that <see cref="TryEnter"/> has refused, but that keeps a lock or a silo alive
     /// (<see cref="UrgentKeys"/>).
     /// </summary>
-    /// <returns>Null if the reserve for such requests is in use as well, or the body is too large for one.</returns>
+    /// <returns>Null if the reserve for urgent requests is exhausted too, or the body is too large.</returns>
     public Reservation? TryEnterUrgent(long? changeBytes) =>
         changeBytes is null or <= EngineLimits.SentAtATime && Requests.TryTakeUrgent()
             ? new(this, RequestPermits.Urgent, null)
             : null;
 
     /// <summary>
-    /// Admits a call from the node's own process, which needs only memory. Its client already bounds the calls in
-    /// flight. Their latency mostly reflects the application's thread pool, which a lower limit would not relieve.
+    /// Admits a call from an embedded client, subject only to the memory budget. That client bounds its own calls in
+    /// flight, and their latency mostly reflects the application's thread pool, which a lower limit would not relieve.
     /// </summary>
     public Reservation EnterEmbedded(ClientId client) => new(this, client, null, isCounted: false);
 
@@ -164,7 +164,7 @@ public sealed class Admission : IDisposable
         return false;
     }
 
-    /// <summary>Runs a large batch of writes, with less concurrency the more such batches are running.</summary>
+    /// <summary>Runs a large batch of writes. Its concurrency shrinks as more such batches are running.</summary>
     /// <param name="run">Runs the batch. Its argument is the allowed concurrency.</param>
     internal async Task<T> InBulkAsync<T>(Func<int, Task<T>> run)
     {

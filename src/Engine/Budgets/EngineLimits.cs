@@ -15,8 +15,8 @@ public static class EngineLimits
     public const int WaitingLists = 2048;
 
     /// <summary>
-    /// How many renewals of locks and of membership an overloaded node still admits at a time. At half a second each,
-    /// that keeps about 2,000 locks with the default time to live.
+    /// How many lock and membership renewals an overloaded node still admits concurrently. At 0.5 s each, that keeps
+    /// about 2,000 locks alive with the default time to live.
     /// </summary>
     public const int UrgentRequests = 256;
 
@@ -50,8 +50,8 @@ public static class EngineLimits
     public const int BulkWrites = 384;
 
     /// <summary>
-    /// How many concurrent batches get a part of <see cref="BulkWrites"/>: as many as an import sends. More would only
-    /// lengthen the queues, so further batches run with the concurrency of a small one.
+    /// How many concurrent batches get a share of <see cref="BulkWrites"/>: as many as an import sends. More would only
+    /// lengthen the queues, so further batches run with the concurrency of a small batch.
     /// </summary>
     public const int ParallelBulks = 3;
 
@@ -59,7 +59,7 @@ public static class EngineLimits
     public const int EditsTogether = 256;
 
     /// <summary>
-    /// After this time a batch or a restore starts no more operations: each may take as long as a single call.
+    /// The time after which a batch or restore starts no more operations, since each may take a whole call timeout.
     /// </summary>
     public static readonly TimeSpan BatchTime = TimeSpan.FromSeconds(10);
 

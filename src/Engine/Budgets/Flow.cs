@@ -7,7 +7,7 @@ namespace OrleansKv.Engine;
 /// </summary>
 /// <param name="Address">The client's IP address; null if unknown.</param>
 /// <param name="Holder">The name of the client's token or certificate.</param>
-/// <param name="Instance">Tells apart the clients that have no address: Orleans clients and embedded providers.</param>
+/// <param name="Instance">Distinguishes clients without an address: Orleans clients and embedded providers.</param>
 public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0)
 {
     /// <summary>

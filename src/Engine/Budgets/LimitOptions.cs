@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// The configurable limits on client requests: "limits" in the cluster file. They cannot exceed the key and value sizes
 /// of the storage format (<see cref="Limits"/>).
 /// </summary>
-/// <remarks>docs/http.md has them as a table. Defaults that cost memory follow <see cref="MemoryLimit"/>.</remarks>
+/// <remarks>docs/http.md lists them. The defaults that cost memory scale with <see cref="MemoryLimit"/>.</remarks>
 public sealed class LimitOptions
 {
     /// <summary>
@@ -41,8 +41,8 @@ public sealed class LimitOptions
     public int MaxBatchBytes { get; set; } = 8 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum bytes of values in a batch's response, which is held in memory whole. The first value that is read
-    /// may exceed it, and so may values returned by changes that have already begun.
+    /// The maximum total size, in bytes, of the values in a batch's response, which is held in memory whole. The first
+    /// value that is read may exceed it, and so may values returned by changes that have already begun.
     /// </summary>
     [OptionRange(1024, 64 * 1024 * 1024, "bytes")]
     public int MaxBatchAnswerBytes { get; set; } = 8 * 1024 * 1024;
@@ -53,13 +53,13 @@ public sealed class LimitOptions
     [OptionRange(4096, 1024 * 1024, "bytes")]
     public int MaxHeaderBytes { get; set; } = 32 * 1024;
 
-    /// <summary>Longest wait for a request's headers, in seconds: a client that sends none holds a socket.</summary>
+    /// <summary>The timeout for a request's headers, in seconds, so that a silent client frees its socket.</summary>
     [OptionRange(1, 600, "seconds")]
     public int HeaderSeconds { get; set; } = 10;
 
     /// <summary>
-    /// The minimum transfer rate of a request body or response, in bytes a second over five seconds. A slow client ties
-    /// up the node's memory.
+    /// The minimum transfer rate of a request body or response, in bytes per second, averaged over 5 s. A slow client
+    /// ties up the node's memory.
     /// </summary>
     [OptionRange(1, 1024 * 1024, "bytes a second")]
     public int MinBytesPerSecond { get; set; } = 1024;
@@ -115,7 +115,7 @@ public sealed class LimitOptions
         return failure[..name] + char.ToLowerInvariant(failure[name]) + failure[(name + 1)..];
     }
 
-    /// <summary>Scales the budget of requests, but not so far that the largest batch could never be admitted.</summary>
+    /// <summary>Scales the request budget to the memory limit, but keeps room for the largest batch.</summary>
     private long DefaultRequestBytes() => Math.Clamp(
         Reservation.Copies * ((long)MaxBatchBytes + MaxBatchAnswerBytes), (long)(FullRequestBytes * MemoryLimit.Share),
         FullRequestBytes);

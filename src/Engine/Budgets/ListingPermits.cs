@@ -2,7 +2,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// Limits the number of concurrent listings, and queues the rest. Each <see cref="Flow"/> has its own queue, and the
-/// queues are served round-robin, so a long one delays the others by only one listing a round.
+/// queues are served round-robin, so a long queue delays the others by only one listing per round.
 /// </summary>
 internal sealed class ListingPermits(TimeProvider clock)
 {

@@ -17,7 +17,7 @@ internal sealed class RequestPermits(LimitOptions limits)
 
     private int Reserve => limits.MaxRequests / 4;
 
-    /// <summary>The number of requests in progress below which a client may use the reserve.</summary>
+    /// <summary>A client with fewer requests than this in progress may use the reserve.</summary>
     private int Few => limits.MaxRequests / 16;
 
     public bool TryTake(ClientId client)

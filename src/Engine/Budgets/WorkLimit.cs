@@ -6,11 +6,10 @@ namespace OrleansKv.Engine;
 /// (<see cref="Flow"/>) that use more than an equal share.
 /// </summary>
 /// <remarks>
-/// If changes take longer than the target, they wait in queues, and admitting more makes all of them slower, up to the
-/// deadline at which none succeeds. So the limit is multiplied by target / time, but at most halved. If they are faster
-/// and the limit was reached, it grows by up to a quarter. Each step uses only changes that started after the last one:
-/// the others still show the previous limit. Work is counted in bytes: a change of 1 MiB takes as long as a hundred
-/// small ones.
+/// If changes take longer than the target, they are queuing, and admitting more only slows them all until they time
+/// out. So the limit is multiplied by target / latency, but at most halved. If changes are faster and the limit was
+/// reached, it grows by up to 25%. Each adjustment measures only changes that started after the previous one, since
+/// older changes reflect the old limit. Work is counted in bytes: a change of 1 MiB takes as long as 100 small ones.
 /// </remarks>
 public sealed class WorkLimit(TimeProvider clock)
 {
@@ -34,9 +33,9 @@ public sealed class WorkLimit(TimeProvider clock)
     internal const long InitialBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// How far clients below their fair share may exceed the write limit, as a fraction of that limit for each request
-    /// size. Other changes do not count toward this allowance, because one large change can exceed a low limit by more
-    /// than that.
+    /// How far clients below their fair share may exceed the write limit, as a fraction of it. Each request size class
+    /// has its own allowance. Changes admitted in the usual way do not count toward it, because a single large change
+    /// can exceed a low limit by more than the allowance.
     /// </summary>
     private const double Overdraft = 0.5;
 
@@ -182,7 +181,7 @@ public sealed class WorkLimit(TimeProvider clock)
         internal bool HasArrived { get; private set; }
 
         /// <summary>Confirms the reservation once the body has arrived and its actual length is known.</summary>
-        /// <returns>False if there is no room for it, because it was slow or longer than it said.</returns>
+        /// <returns>False if there is no capacity left for a body that was slow, or longer than declared.</returns>
         public bool TryStart(long bodyBytes)
         {
             lock (limit._gate)

@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// A client's idempotency key with the timing of its first attempt, by which a retried change is applied only once
 /// (rule R60).
 /// </summary>
-/// <param name="Text">Its idempotency key, which <see cref="IdempotencyKeys.IsValid"/> accepts.</param>
+/// <param name="Text">The idempotency key, which must pass <see cref="IdempotencyKeys.IsValid"/>.</param>
 /// <param name="Age">How long ago the first attempt was sent; zero if the client did not say.</param>
 /// <param name="Received">When a node received the first attempt; none if the client did not say.</param>
 public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)

@@ -35,8 +35,8 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
     {
         var before = _current[index];
         var entry = new Entry(0, before.Revision, before.Value, before.Expiry.Milliseconds, 0, []);
-        // Report the revision that was read. The transaction is refused, so the revision of its own earlier change will
-        // never exist.
+        // Report the revision that was read. The whole transaction fails, so any revision that its earlier steps gave
+        // this key will never exist.
         if (!change.Condition.Holds(entry))
             return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);

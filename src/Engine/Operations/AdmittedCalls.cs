@@ -1,9 +1,9 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The engine's calls with admission control, for the interfaces that get a request in one piece: the grains and the
-/// embedded client. A request is admitted once, whatever it does inside, and keeps its place until its work ends. Every
-/// call may end with <see cref="Refusal.Overloaded"/>.
+/// The engine's calls with admission control, for front ends that receive a whole request in one message: the grains
+/// and the embedded client. A request is admitted once, however many operations it runs, and holds its reservation
+/// until its work ends. Every call may return <see cref="Refusal.Overloaded"/>.
 /// </summary>
 public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
 {
@@ -49,20 +49,20 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     public async ValueTask<Result<TransactionOutcome>> TransactAsync(
         TransactionRequest request, CancellationToken cancellation)
     {
-        // A transaction that writes too much must get that error, and not be asked to try again.
+        // An oversized transaction must fail as too large, not as overloaded, which would invite a retry.
         var bytes = request.Then.Concat(request.Else).Sum(step => BytesOf(step.Change?.Value));
         using var room = TryEnter(Math.Min(bytes, Limits.ValueBytes));
         return Counted(
             room is null ? Overloaded : await engine.TransactAsync(In(room), request, ChargeOf, cancellation));
 
-        // These interfaces do not copy a value into their answer.
+        // These front ends do not copy a value into their response, so it is charged only once.
         static long ChargeOf(Value value) => BytesOf(value) / Reservation.Copies;
     }
 
     private static long BytesOf(Value? value) => value?.Bytes.Length ?? 0;
 
     /// <summary>
-    /// Whether there is memory for an answer. One that exceeds the whole budget must not wait forever.
+    /// Reserves memory for a response. The charge is capped, or a huge response could never be admitted.
     /// </summary>
     private static bool Fits(Reservation room, long bytes) => room.TryTake(Math.Min(bytes, Limits.ValueBytes));
 

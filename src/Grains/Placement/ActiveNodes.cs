@@ -64,12 +64,12 @@ public sealed class ActiveNodes(
 }
 
 /// <summary>
-/// Tells which silos are nodes of this store. If another cluster uses the same membership table, Orleans sees the silos
-/// of both, and each name twice.
+/// Identifies the silos that are nodes of this store. If another cluster shares the membership table, Orleans sees the
+/// silos of both clusters, and so sees each node name twice.
 /// </summary>
 public interface IStoreSilos
 {
-    /// <summary>Incremented when <see cref="Contains"/> may return something else than before.</summary>
+    /// <summary>Incremented whenever the results of <see cref="Contains"/> may have changed.</summary>
     int Version { get; }
 
     /// <summary>

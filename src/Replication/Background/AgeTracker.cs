@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>
 /// Samples a growing change number over time, so that the age of a row is known without a timestamp in the row.
 /// </summary>
-/// <param name="age">Milliseconds after which a change is old enough.</param>
+/// <param name="age">The age, in milliseconds, at which a change counts as aged.</param>
 internal sealed class AgeTracker(OperationClock clock, long age)
 {
     /// <summary>
@@ -18,7 +18,7 @@ internal sealed class AgeTracker(OperationClock clock, long age)
     private long _nextSampleAt;
     private long _aged;
 
-    /// <summary>The change number up to which every row was old enough at the last sample. Any thread.</summary>
+    /// <summary>The change number up to which all rows had reached the age at the last sample. Thread-safe.</summary>
     public long Aged => Volatile.Read(ref _aged);
 
     public void Sample(long change)

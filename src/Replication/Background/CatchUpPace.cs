@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="recordsPerSecond">
 /// The rate limit for all peers together; 0 for no limit, or null to adapt to the load.
 /// </param>
-/// <param name="served">Counts the requests of clients at the replica.</param>
+/// <param name="served">Returns the number of client requests that the replica has served.</param>
 internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func<long> served)
 {
     /// <summary>Each full 16 KiB of a value counts as one more record.</summary>
@@ -25,9 +25,9 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     private const double Burst = 1;
 
     /// <summary>
-    /// The client requests per second at which pauses reach their maximum, a quarter of the time that a step of
-    /// catch-up took. Most of a step is already spent waiting in the same queues as the clients, so on a busy machine
-    /// both take longer.
+    /// The client requests per second at which a pause reaches its maximum: 25% of the duration of the preceding step.
+    /// Short pauses suffice, because a step mostly waits in the same queues as the clients, and so already slows down
+    /// on a busy machine.
     /// </summary>
     private const double BusyRate = 2000;
     private const double RestShare = 0.25;
@@ -51,7 +51,7 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// </summary>
     public int StepRecords => recordsPerSecond is > 0 and var rate ? rate / 10 : int.MaxValue;
 
-    /// <summary>Whether the operator has set a rate. Then pages are taken one at a time.</summary>
+    /// <summary>Whether the operator has set a fixed rate, in which case pages are fetched one at a time.</summary>
     public bool HasRate => recordsPerSecond > 0;
 
     /// <summary>Starts timing a step. Call it before requesting a page.</summary>
@@ -70,7 +70,7 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <param name="examined">The number of rows that were compared with this replica's.</param>
     /// <param name="fetched">The number of records that were fetched.</param>
     /// <param name="bytes">The size of the values of the fetched records.</param>
-    /// <param name="factor">How many times the usual rate is allowed now.</param>
+    /// <param name="factor">The multiple of the configured rate that is currently allowed.</param>
     /// <returns>Milliseconds to wait before the next records; 0: none.</returns>
     public int After(int examined, int fetched, long bytes, double factor)
     {

@@ -10,8 +10,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Runs the catch-up from every peer, as soon as the disk of the peer is known. That also fills a new disk, from one
-/// peer after the other, so that each record is fetched once.
+/// Runs a catch-up loop for each peer, as soon as the peer's disk is identified. Catch-up also fills a new disk, from
+/// one peer at a time, so that each record is fetched only once.
 /// </summary>
 internal sealed class CatchUpService(
     PeerLinks links, Replica replica, KeyMaintenance store, ClusterContext cluster, Voters voters, CatchUpPace pace)
@@ -22,12 +22,12 @@ internal sealed class CatchUpService(
     private volatile bool _isFilled;
 
     /// <summary>
-    /// Whether this replica has everything that the reachable peers had stored one interval ago. Nothing is known of an
-    /// unreachable peer, and a slow one is not waited for.
+    /// Whether this replica has everything that its peers had stored one catch-up interval ago. Unreachable and slow
+    /// peers are ignored.
     /// </summary>
     public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members - cluster.Replicas.Avoided);
 
-    /// <summary>Whether this replica was caught up after its last pulls, and none is taking long now.</summary>
+    /// <summary>Whether this replica is caught up, and no pull in progress has a large backlog.</summary>
     public bool IsCurrent => IsCaughtUp
         && !links.All.Any(link => For(link.Node) is { HasBacklog: true } && !cluster.Replicas.Avoids(link));
 
@@ -35,16 +35,17 @@ internal sealed class CatchUpService(
     public int PageRows { get; set; } = Limits.PageKeys;
 
     /// <summary>
-    /// Whether this replica has yet to catch up with the old voters. It should not promise a ballot for all keys before
-    /// that: it would refuse the entries that it has missed, and each would need a proposal. A slow voter is not
-    /// waited for, since its reads may hang for good.
+    /// Whether this replica has yet to catch up with the old voters. Until then it should not promise a ballot for all
+    /// keys: it would reject the entries that it has missed, and each would have to be proposed again. Slow voters are
+    /// ignored, since their reads may hang forever.
     /// </summary>
     public bool IsBehind =>
         IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted - cluster.Replicas.Avoided);
 
     /// <summary>
-    /// Whether the disk was added to the cluster and has not caught up since. It votes, but owns no keys, serves no
-    /// watch and erases nothing. A disk is sealed only after it has caught up, so a restart remembers that.
+    /// Whether this disk was added to the cluster and has not caught up yet. Such a node votes, but owns no keys,
+    /// serves no watches and erases nothing. A restart recognizes this state, because only a caught-up disk is ever
+    /// sealed.
     /// </summary>
     public bool IsFilling
     {
@@ -127,9 +128,9 @@ internal sealed class CatchUpService(
     }
 
     /// <summary>
-    /// The peer's last status, or null unless it can be from the given disk. The link keeps the status of a replaced
-    /// disk until the new one answers a ping. A pull up to its last change would skip changes that the new disk has yet
-    /// to make (rule R141).
+    /// The peer's last status; null if it may have come from a disk other than the given one. The link keeps a replaced
+    /// disk's status until the new disk answers a ping. Pulling up to the old disk's last change number would skip
+    /// changes that the new disk has yet to make (rule R141).
     /// </summary>
     private PeerStatus? StatusOf(PeerLink link, Guid disk)
     {
@@ -137,7 +138,7 @@ internal sealed class CatchUpService(
         var isReachedByDisk = shown.Disk == disk && status.LastChange <= shown.Seen;
         if (!isReachedByDisk) return null;
 
-        // A peer that is still starting may be about to learn that it has no vote. Its clear must not spread (R172).
+        // A starting peer may yet turn out to be a non-voter, so its clear epoch must not be adopted (rule R172).
         return status.HasVote ? status : status with { Epoch = ReplicaState.Initial.Epoch };
     }
 
@@ -158,15 +159,15 @@ internal sealed class CatchUpService(
     }
 
     /// <summary>
-    /// Whether the peer's disk is joining. Such a peer is compared afterward, by digests. Meanwhile a majority of the
-    /// old voters has all that is chosen.
+    /// Whether the peer's disk is joining the cluster. Catch-up skips such a peer for now, and compares digests with it
+    /// afterward. Meanwhile, every chosen entry is on a majority of the old voters.
     /// </summary>
     private bool IsJoining(NodeId peer) => voters.Voting is { IsJoint: true } change && change.NewDisks.Contains(peer);
 
     /// <summary>
-    /// Whether catch-up from a peer begins with a copy in key order, which it does if either disk joined after the
-    /// cluster was formed. The founding voters have followed each other's changes from the first. A voter with a full
-    /// disk follows the changes instead, where it can skip values to reach the deletions.
+    /// Whether catch-up from a peer begins with a copy in key order, as it does if either disk joined after the cluster
+    /// was formed. Founding voters need none: they have followed each other from the start. A voter with a full disk
+    /// also pulls in change order, where it can skip values to reach the deletions.
     /// </summary>
     private bool BeginsSorted(PeerLink peer) => peer.IsConnected
         && voters.Configuration is { } known
@@ -180,8 +181,8 @@ internal sealed class CatchUpService(
         peers.Where(node => node != cluster.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;
 
     /// <summary>
-    /// Estimates how many records of a peer this disk still lacks; null if unknown. Updates of keys that it has are not
-    /// counted: they are few, or keep recurring.
+    /// Estimates how many of a peer's records this disk still lacks; null if unknown. Updates of keys that this disk
+    /// already has are not counted, because they are either few or never-ending.
     /// </summary>
     private long? Remaining(PeerLink link)
     {

@@ -7,9 +7,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Finds the keys in which replicas differ while clients write, without scanning their disks (rule R160). A peer's
-/// census is predicted from a snapshot of this replica and the peer's recent changes. If the peer reports that census,
-/// it differs from the snapshot in no other key. A wrong prediction matches nothing, and only costs time.
+/// Finds the keys in which replicas differ, under load and without a disk scan (rule R160). It predicts a peer's census
+/// (the digest of all its rows) from a local snapshot and the peer's recent changes. If the peer reports that census,
+/// no other key differs. A wrong prediction matches nothing, and only costs time.
 /// </summary>
 /// <param name="request">The request for a replica's digest of all rows, with a seal if the caller needs one.</param>
 /// <param name="firstWindow">How many of a peer's past changes the first attempt considers.</param>
@@ -20,10 +20,10 @@ internal sealed class CensusComparison(
     private const int Attempts = 3;
     private const int WindowGrowth = 4;
 
-    /// <summary>The rows that the store must have for each change in the window. With fewer, a scan is cheap.</summary>
+    /// <summary>The minimum ratio of stored rows to changes in the window. Below it, a scan is cheaper.</summary>
     private const int RowsPerChange = 16;
 
-    /// <summary>The rows that the store must have for each lookup, counted over all peers and attempts.</summary>
+    /// <summary>The minimum ratio of stored rows to lookups, counted over all peers and attempts.</summary>
     private const int RowsPerLookup = 4;
 
     /// <summary>The longest pause between probes, so that a hopeless comparison ends within seconds.</summary>
@@ -85,8 +85,8 @@ internal sealed class CensusComparison(
         {
             if (IsTooCostly(prediction.Snapshot)) return Result.Unmatched;
 
-            // The requests are sent together, because a key that changes again between them hides the ballot that the
-            // census includes.
+            // Send both requests together: if a key changed again between them, the page of changes would lack the
+            // ballot that the census includes.
             var changes = new PeerRequest.Changes(since, Limits.PageKeys)
             {
                 ConfigurationEpoch = request.ConfigurationEpoch,
@@ -180,7 +180,7 @@ internal sealed class CensusComparison(
                 if (_applied.Remove(correction.Row.Key, out var earlier)) _sum -= earlier.Amount;
                 if (correction.Amount == UInt128.Zero) continue;
 
-                // Every key that affects the sum is recorded, or a match would pass it off as equal.
+                // Record every key that affects the digest, or a match would wrongly report that key as equal.
                 _applied.Add(correction.Row.Key, correction);
                 _sum += correction.Amount;
             }

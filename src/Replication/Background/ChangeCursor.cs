@@ -3,9 +3,9 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Hands out the rows of a store in the order of their changes, up to a limit that grows. It keeps what it has read
-/// beyond the limit, because the store may have skipped millions of erased rows to find that. So a row may have changed
-/// again by the time it is handed out.
+/// Iterates over a store's rows in change-number order, up to a limit that the caller raises over time. Rows read
+/// beyond the limit are buffered, because finding them may have meant skipping millions of erased rows. So a row may
+/// have changed again by the time it is returned.
 /// </summary>
 internal sealed class ChangeCursor(IAcceptorStore store)
 {
@@ -17,7 +17,7 @@ internal sealed class ChangeCursor(IAcceptorStore store)
     private long _read;
     private long _position;
 
-    /// <summary>The change number up to which all rows were handed out. Any thread.</summary>
+    /// <summary>The change number up to which all rows have been returned. Thread-safe.</summary>
     public long Position => Volatile.Read(ref _position);
 
     /// <summary>Takes the next row whose change number is within the limit.</summary>

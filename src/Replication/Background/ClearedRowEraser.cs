@@ -19,7 +19,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     /// <summary>All rows of clear epochs before the current one are erased.</summary>
     public bool IsDone => Volatile.Read(ref _done) == cluster.Terms.Epoch;
 
-    /// <summary>The last page had rows to erase.</summary>
+    /// <summary>Whether the last page had rows to erase.</summary>
     public bool IsErasing { get; private set; }
 
     /// <summary>Erases the cleared rows among the next page of changes.</summary>

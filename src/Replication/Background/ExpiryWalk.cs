@@ -4,8 +4,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// The pass over all rows that refills an <see cref="ExpiryQueue"/>: after a start, and before the queue runs out of
-/// the keys that it had room for. It advances in short steps, so that keys expire meanwhile. Not thread-safe.
+/// The scan of all rows that refills an <see cref="ExpiryQueue"/>, which holds only the earliest expiries. It runs
+/// after a start and before the queue drains, in short steps so that keys keep expiring. Not thread-safe.
 /// </summary>
 /// <param name="isBehind">See <see cref="Expirer.IsBehind"/>.</param>
 internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, OperationClock clock, Func<bool> isBehind)
@@ -17,7 +17,7 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
     /// </summary>
     private const int PagesPerStep = 4;
 
-    /// <summary>Milliseconds by which a walk should end before the queue's horizon is reached.</summary>
+    /// <summary>The safety margin, in milliseconds, for finishing a walk before the queue drains.</summary>
     private const int Margin = 5000;
 
     /// <summary>Milliseconds between two walks that find mostly outdated rows.</summary>
@@ -43,15 +43,15 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
     public bool IsRunning => _position < _end;
 
     /// <summary>
-    /// Whether another walk would mostly find rows that the other replicas have replaced, as on a full disk. Each would
-    /// cost them a read, again and again, and they expire the other keys themselves.
+    /// Whether another walk would mostly find stale rows, as on a full disk. Each such row would cost the other
+    /// replicas a read in every walk, and they expire the remaining keys themselves.
     /// </summary>
     private bool IsFutile => Volatile.Read(ref _yield) < 0 && clock.Now - _beganAt < FutilePause && isBehind();
 
-    /// <summary>Counts a key that this node has deleted. Any thread.</summary>
+    /// <summary>Counts a key that this node has expired. Thread-safe.</summary>
     public void CountExpired() => Interlocked.Increment(ref _yield);
 
-    /// <summary>Counts an overdue row that a majority has replaced. Any thread.</summary>
+    /// <summary>Counts an overdue row that turned out to be stale. Thread-safe.</summary>
     public void CountOutdated() => Interlocked.Decrement(ref _yield);
 
     /// <summary>Makes the next step begin a new walk.</summary>
@@ -75,8 +75,8 @@ internal sealed class ExpiryWalk(IAcceptorStore store, ExpiryQueue queue, Operat
     }
 
     /// <summary>
-    /// Whether a walk must begin to end in time, even if it takes twice as long as the last one. While the queue is
-    /// still full, a walk would only find the same keys again.
+    /// Whether a walk must begin now to finish before the queue drains, even if it takes twice as long as the last one.
+    /// While the queue is still full, a walk would only find the same keys again.
     /// </summary>
     private bool IsRefillDue(long now) => queue.HasRoom && queue.Horizon <= now + (2 * _duration) + Margin;
 

@@ -17,7 +17,7 @@ internal sealed class KeyComparison(Key key)
 {
     private HeldCopy[]? _before;
 
-    /// <summary>The highest ballot that any replica held at first.</summary>
+    /// <summary>The highest ballot that any replica held in the first reading.</summary>
     private Ballot _first;
 
     public Key Key => key;
@@ -114,7 +114,7 @@ internal enum ComparisonVerdict
     /// <summary>Undecided: the key must be read again.</summary>
     Open,
 
-    /// <summary>All replicas hold the same, or all have stored something newer than what they held at first.</summary>
+    /// <summary>The replicas agree, or all of them have stored a newer entry since the first reading.</summary>
     Same,
 
     /// <summary>At least one replica is damaged.</summary>

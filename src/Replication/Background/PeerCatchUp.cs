@@ -8,10 +8,10 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Catch-up from one peer: fetches what the peer has stored since the last pull, and passes newer
-/// entries through the ordinary accept rule (rules R31 to R33), or learns them if they are chosen (R147).
+/// Catches up from one peer by pulling the entries that it has stored since the last pull. A newer entry goes through
+/// the ordinary accept rule (rules R31 to R33), or is stored directly if it is known to be chosen (R147).
 /// </summary>
-/// <param name="status">The last status of that disk of the peer; null before its first pong.</param>
+/// <param name="status">Returns the last status of the peer's disk; null until the peer answers a ping.</param>
 /// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
 internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
@@ -31,7 +31,7 @@ internal sealed class PeerCatchUp(
     /// <summary>Entries fetched in parallel: bounds the memory here and the queue of the peer.</summary>
     private const int Parallel = 16;
 
-    /// <summary>Repairs of one key in a row, before the page is pulled again after a pause.</summary>
+    /// <summary>The most consecutive repairs of one key; after that, the page is retried later.</summary>
     private const int MaxRepairs = 3;
 
     private const ConfigureAwaitOptions Quietly =
@@ -54,7 +54,7 @@ internal sealed class PeerCatchUp(
     private long _fetchedBytes;
 
     /// <summary>
-    /// The peer's change number at which the current pass of a copy ends. Each further pass runs at twice the rate.
+    /// The peer's change number that ends the current pass of a full copy. Each further pass runs at twice the rate.
     /// </summary>
     private long _roundEnd;
     private double _speed = 1;
@@ -65,9 +65,7 @@ internal sealed class PeerCatchUp(
     /// </summary>
     private long _configuration;
 
-    /// <summary>
-    /// The number of calls of <see cref="AskForCopy"/>. The next field counts those that are fulfilled.
-    /// </summary>
+    /// <summary>The number of calls to <see cref="AskForCopy"/>. The next field counts those completed.</summary>
     private int _copiesAsked;
     private volatile int _copiesDone;
 
@@ -82,7 +80,7 @@ internal sealed class PeerCatchUp(
     /// </summary>
     public Func<bool> IsPostponed { get; init; } = () => false;
 
-    /// <summary>Whether a peer of which nothing was examined yet is first copied in key order (rule R117).</summary>
+    /// <summary>Whether the first catch-up from this peer is a bulk copy in key order (rule R117).</summary>
     public Func<bool> BeginsSorted { get; init; } = () => false;
 
     /// <inheritdoc cref="SortedCopy.PageRows"/>
@@ -91,7 +89,7 @@ internal sealed class PeerCatchUp(
     /// <summary>Whether everything that the peer had stored one interval ago has been examined.</summary>
     public bool IsCaughtUp { get; private set; }
 
-    /// <summary>Whether the present pull has taken so long that this replica must have missed much.</summary>
+    /// <summary>Whether the current pull has run so long that this replica must be far behind.</summary>
     public bool HasBacklog => cluster.Clock.Now - Volatile.Read(ref _pullingSince) > 2 * cluster.Timing.CatchUp;
 
     /// <summary>Changes that the peer has stored and this replica has not examined; null when unknown.</summary>
@@ -123,7 +121,7 @@ internal sealed class PeerCatchUp(
             var isWaiting = !HasTurn() || IsPostponed();
             if (status() is { } known && link.IsReachable && !isWaiting)
             {
-                // Only changes older than one pause: newer ones are probably being delivered normally.
+                // Pull only changes from before the last pause: the accepts for newer ones are probably in flight.
                 if (until == 0) until = known.LastChange;
                 Volatile.Write(ref _pullingSince, cluster.Clock.Now);
                 IsCaughtUp = await TryAsync(known.Epoch, () => PullAsync(until, cancellation));
@@ -203,7 +201,7 @@ internal sealed class PeerCatchUp(
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
     {
         if (replica.Store.Room < DiskRoom.Full) _isSkipping = false;
-        // Releases before 0.6 could store a position that the disk had not reached (rule R141).
+        // Releases before 0.6 could store a position beyond the peer's last change; start over (rule R141).
         if (!_hasPulled && Progress > until) await AdvanceAsync(0);
         _hasPulled = true;
         if (Progress == 0 && BeginsSorted() && !await CopySortedAsync(cancellation)) return false;
@@ -222,7 +220,7 @@ internal sealed class PeerCatchUp(
                 IReadOnlyList<ChangedKey> due = page.Keys is [.., var last] && last.Change > until
                     ? [.. page.Keys.TakeWhile(changed => changed.Change <= until)]
                     : page.Keys;
-                // Keys whose newest change is beyond are examined next time; all others up to it are done.
+                // Keys last changed after the end of this pull are left for the next one; all others are done.
                 since = due.Count == page.Keys.Count && due.Count > 0 ? due[^1].Change : until;
                 earlier = latest;
                 latest = TakeAsync(due, since, latest, cancellation);
@@ -271,8 +269,8 @@ internal sealed class PeerCatchUp(
     /// changed meanwhile.
     /// </summary>
     /// <remarks>
-    /// Each round copies what the peer stored during the one before, at twice its rate. So the copy ends even if
-    /// clients write faster than the usual rate.
+    /// Each pass copies what the peer stored during the previous pass, at twice that pass's rate. So the copy ends even
+    /// if clients write faster than the configured rate.
     /// </remarks>
     private async Task<bool> CopyAsync(CancellationToken cancellation)
     {
@@ -319,11 +317,11 @@ internal sealed class PeerCatchUp(
         var refused = new List<Key>();
         for (var done = 0; done < keys.Length;)
         {
-            // A comparison of censuses can find many pages of keys, and a peer closes the connection if one request
-            // names more than a page.
+            // Comparing digests can yield many pages of keys, and a peer closes the connection if one request names
+            // more than a page.
             var limit = Math.Min(Page, pace.StepRecords);
             var asked = keys[done..Math.Min(keys.Length, done + limit)];
-            // Read before the request: the writer must know of every erasure that follows the peer's answer.
+            // Read this before the request, so that the writer can detect any erasure that follows the peer's reply.
             var generation = replica.Erasures.Generation;
             var answer = await AskAsync(new PeerRequest.Entries(asked)).WaitAsync(cancellation);
             if (answer is not PeerReply.Entries { Held: { Count: > 0 } held }) return null;
@@ -385,7 +383,7 @@ internal sealed class PeerCatchUp(
                 case Reply.ReadAnswer held:
                     if (CopyOf(key, held) is not { } copy) return true;
                     if (await TryStoreAsync(copy, provenSince: null) is { } isStored) return isStored;
-                    // What was chosen by the repair is fetched like any other record: it may have missed this replica.
+                    // Fetch the repaired entry like any other, because its accept may not have reached this replica.
                     if (++repairs > MaxRepairs || !await repair(key)) return false;
                     break;
                 case Reply.StaleEpoch over when over.Epoch > epoch:

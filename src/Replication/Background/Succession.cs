@@ -10,8 +10,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Decides the next configuration: it is the value that a majority of the old voters chooses for one system key (rule
-/// R72).
+/// Decides the next cluster configuration (the successor) by consensus: a majority of the old voters chooses it as the
+/// value of a system key (rule R72).
 /// </summary>
 internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLinks links, Replica replica)
 {

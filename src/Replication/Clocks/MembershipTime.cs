@@ -1,13 +1,13 @@
 namespace OrleansKv.Replication.Clocks;
 
-/// <summary>The clock of Orleans' membership, whose timers fire together with the node's own.</summary>
+/// <summary>The clock for Orleans' membership. It aligns Orleans' timers with the node's shared ticks.</summary>
 /// <remarks>
-/// They fire up to 100 ms late. Orleans samples the thread pool ten times a second; those samples are taken at the
-/// ticks, too, and each is usually up to 200 ms before the moment at which Orleans counts it as late. So it notices
-/// only stalls that are longer than that.
+/// Timers fire up to 100 ms late. Orleans samples the thread pool every 100 ms to detect stalls, and those samples are
+/// aligned too. Each usually comes up to 200 ms before Orleans would count it as late, so Orleans notices only stalls
+/// that are longer than that.
 /// <para>
-/// Orleans' timers wait for a time of day, so this one does not follow steps: after a step back of an hour, no silo
-/// would be probed for that hour.
+/// Orleans' timers wait for a time of day, so this clock ignores jumps of the system clock. Otherwise, after a jump
+/// back by an hour, no silo would be probed for that hour.
 /// </para>
 /// </remarks>
 public sealed class MembershipTime(TimeProvider clock) : TimeProvider
@@ -30,7 +30,7 @@ public sealed class MembershipTime(TimeProvider clock) : TimeProvider
     }
 
     /// <summary>
-    /// Takes Orleans' sample at each short tick. A periodic timer of the runtime would drift away from them.
+    /// Runs Orleans' thread pool sample on every short shared tick. A periodic timer would drift away from the ticks.
     /// </summary>
     private sealed class SharedTimer : ITimer
     {
@@ -60,12 +60,12 @@ public sealed class MembershipTime(TimeProvider clock) : TimeProvider
         private void Fire(TimerCallback sample, object? state)
         {
             var due = _sampled + SharedTick.Short;
-            // A timer may fire early. Each further sample of a tick would hide another 100 ms of every later stall.
+            // Count each tick once, even if the timer fires early: every extra sample hides 100 ms of later stalls.
             var tick = _sampled = Math.Max(due, LastTick());
-            // After a missed tick, Orleans may expect its next sample before the next tick, and so all later ones.
-            // It would take that for a lasting stall, in which it counts no failed probe: a silo that hangs would
-            // never be evicted. A second sample moves what it expects past the next tick. Orleans ignores one with the
-            // timestamp of the previous sample, so the timer is set between the two.
+            // After a missed tick, Orleans may expect every later sample before its tick. It would see a permanent
+            // stall and ignore failed probes, so a hung silo would never be evicted. An extra sample moves the expected
+            // time past the next tick. The timer is set between the two samples, because Orleans ignores a sample with
+            // the same timestamp as the previous one.
             if (tick > due) sample(state);
             FireAfter(tick);
             sample(state);

@@ -10,11 +10,11 @@ namespace OrleansKv.Replication.Cluster;
 /// have synced (rules R37 to R39). A disk that later reports less has lost data, or is an old copy.
 /// </summary>
 /// <remarks>
-/// A start is on disk before any of its frames is accepted. The numbers are stored with the next commit, whatever that
-/// is for, so that they cost no sync of their own.
+/// A peer's boot is stored before any frame from that boot is accepted. Change numbers piggyback on the next commit, so
+/// that they cost no sync of their own.
 /// <para>
-/// The store has one record for each peer. While a peer's disk is being replaced, that record stays with the old disk,
-/// which a cancel would bring back, and the new disk is remembered only in memory (rule R170).
+/// The store has one record for each peer. While a peer's disk is being replaced, that record keeps describing the old
+/// disk, in case the replacement is canceled, and the new disk is remembered only in memory (rule R170).
 /// </para>
 /// </remarks>
 internal sealed class SeenDisks
@@ -37,7 +37,7 @@ internal sealed class SeenDisks
     /// <summary>Whether a peer's change number has risen since it was last stored.</summary>
     public bool IsDirty => _entries.Any(entry => entry.IsDirty);
 
-    /// <summary>What is known of the peer's disk; null if it was never met.</summary>
+    /// <summary>The record of the peer's disk; null if this node has never seen the peer.</summary>
     public PeerStart? Of(NodeId peer) => Find(peer)?.Value;
 
     /// <summary>What is known of the given disk of the peer, even if it is being replaced; null if nothing.</summary>
@@ -59,7 +59,7 @@ internal sealed class SeenDisks
         Of(peer, disk) is { } seen ? starts.Contradicts(seen) : null;
 
     /// <summary>Identifies the sender of a frame by its stamp, and notes the sender's change number.</summary>
-    /// <returns>The sender; null if its start is not recorded here, in which case the frame must be ignored.</returns>
+    /// <returns>The sender; null if this boot of the sender is unknown, and the frame must be dropped.</returns>
     public NodeId? Saw(FrameStamp stamp)
     {
         foreach (var entry in _entries)
@@ -73,9 +73,9 @@ internal sealed class SeenDisks
 
     /// <summary>Records the latest boot of a peer's disk, unless that contradicts what is known.</summary>
     /// <param name="isDurable">
-    /// Whether to store the start. A node without a vote keeps it in memory, and leaves its folder untouched.
+    /// Whether to store the boot. A non-voter keeps it in memory, and leaves its folder untouched.
     /// </param>
-    /// <returns>Completes when the start is on disk.</returns>
+    /// <returns>A task that completes when the boot is on disk.</returns>
     /// <exception cref="IOException">The replica's queue is full, or the replica has stopped.</exception>
     public async Task AdmitAsync(NodeId peer, Guid disk, StartHistory starts, bool isDurable)
     {
@@ -92,12 +92,12 @@ internal sealed class SeenDisks
             Replace();
         if (admitted is not null) admitted.IsStored = true;
 
-        // On the thread of the writer, so that a commit never takes the older start after the newer one.
+        // Runs on the writer thread, so that no commit stores the older boot after the newer one.
         Entry? Replace()
         {
             lock (_gate)
             {
-                // Recording the start of a disk that went backward would destroy the evidence against it (rule R37).
+                // Recording the boot of a disk that was rolled back would destroy the evidence of that (rule R37).
                 if (Contradiction(peer, disk, starts) is not null) return null;
                 var known = Find(peer, disk);
                 var seen = Math.Max(known?.Value.Seen ?? 0, starts.Current.Recovered);

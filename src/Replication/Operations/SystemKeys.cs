@@ -35,7 +35,7 @@ public sealed class SystemKeys : ISystemStore
 
     public async Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken)
     {
-        // A command begins here, and may have waited in a socket for the whole pause (rule R163).
+        // The process has just resumed from a pause, which this request may have spent in a socket (rule R163).
         if (_cluster.Pauses.HasResumed) return new ReadResult.Unavailable(Refusals.Resumed.Reason);
         return await _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
     }

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Peers;
 /// a disk that later loses data (rule R39).
 /// </summary>
 /// <param name="Start">
-/// The random id that the sender drew when it opened its store; empty if it has no vote, and so may only read.
+/// The random id of the sender's current boot; empty if the sender is a non-voter, and so may only read.
 /// </param>
 /// <param name="Change">The change number up to which its disk is synced.</param>
 public readonly record struct FrameStamp(Guid Start, long Change)

@@ -73,7 +73,7 @@ internal sealed class Audience(Interest interest, long feedEnd, WatcherTurns tur
     }
 
     /// <summary>Releases the oldest queued change, and wakes the watchers that must deliver it.</summary>
-    /// <param name="put">The key's value, proven by a read after the change; null: none, or not known.</param>
+    /// <param name="put">The key's value, from a read after the change; null if it has none or is unknown.</param>
     public void Publish(Changed changed, ScreenedPut? put)
     {
         // The change may have been published without a value while its key was being read.

@@ -115,9 +115,9 @@ internal sealed class BacklogPages(IAcceptorStore store, DiskReads scans)
 
     private CachedPage Read(long position)
     {
-        // Starting at a round number serves the watchers that are a little further behind, too. A full page spans at
-        // least as many numbers as it has rows, so it still reaches beyond the position. A watcher that lacks only a
-        // few changes goes back by only a few.
+        // Round the start down, so that the page also serves watchers that are a little further behind. A full page
+        // spans at least as many change numbers as it has rows, so it still reaches beyond the position. For a watcher
+        // that is only slightly behind, the start moves back only slightly.
         var last = store.LastChange;
         var step = Math.Min(Page, 1L << BitOperations.Log2((ulong)(last - position)));
         var since = position - (position % step);

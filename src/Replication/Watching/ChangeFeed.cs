@@ -11,8 +11,8 @@ namespace OrleansKv.Replication.Watching;
 /// only the watchers that it concerns (rule R153). Without watchers nothing runs, and the writer only reads one field.
 /// </summary>
 /// <remarks>
-/// Every wait resumes in its caller's context without passing through the thread pool, so a seed of the simulation
-/// orders it. A semaphore's cancelable wait does not, hence the channels.
+/// Every wait resumes in its caller's context, bypassing the thread pool, so that the simulation stays deterministic. A
+/// semaphore's cancelable wait does not, which is why this class uses channels.
 /// </remarks>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
@@ -28,9 +28,9 @@ internal sealed class ChangeFeed(
     private const int MaxSearched = 1000;
 
     /// <summary>
-    /// The length of the feed's rate-limiting window, in milliseconds. The feed reads each commit immediately until it
-    /// has done <see cref="WindowWork"/> in a window, and then pauses for one. So a quiet node adds no delay, and a
-    /// busy one reads a hot key only so often.
+    /// The feed's rate-limiting window, in milliseconds. The feed reads each commit immediately until it has done
+    /// <see cref="WindowWork"/> in a window, and then pauses for one window. So a quiet node adds no delay, and a busy
+    /// node coalesces the changes of a hot key.
     /// </summary>
     private const int Window = 15;
 
@@ -60,7 +60,7 @@ internal sealed class ChangeFeed(
     private long _end;
     private long _epoch;
 
-    /// <summary>When the feed's running read of the store began; the highest value if none is running.</summary>
+    /// <summary>When the store read in progress began; long.MaxValue if there is none.</summary>
     private long _readingSince = long.MaxValue;
 
     private IAcceptorStore Store => replica.Store;
@@ -268,7 +268,7 @@ internal sealed class ChangeFeed(
     /// <summary>Appends a page. The feed may have been restarted meanwhile, which is harmless.</summary>
     private void Append(IReadOnlyList<ChangedKey> page, long whole, long number, VersionVector peers)
     {
-        // Both are read after the page, so they show every clear and erasure that has affected it.
+        // Read these two after the page, so that they reflect every clear and erasure that has affected it.
         var epoch = Store.State.Epoch;
         var erased = Store.ErasedUpTo;
         var toScreen = new List<Audience>();
@@ -276,7 +276,7 @@ internal sealed class ChangeFeed(
         {
             var from = _end;
             var end = Math.Max(from, Math.Max(whole, page.Count > 0 ? page[^1].Change : 0));
-            // A deletion that was erased before the feed read it may have had any key, and a clear concerns all keys.
+            // A tombstone erased before the feed read it could be any key's, and a clear affects all keys.
             var concernsAll = erased > from || epoch > _epoch;
             _epoch = Math.Max(_epoch, epoch);
             if (concernsAll)
@@ -331,7 +331,7 @@ internal sealed class ChangeFeed(
         }
         catch (Exception)
         {
-            // That wakes the watchers. Their own reads meet the failure, and handle it.
+            // Returning no value wakes the watchers. Their own reads then hit the failure and handle it.
             return null;
         }
     }

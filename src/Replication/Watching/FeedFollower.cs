@@ -27,8 +27,8 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
 
     /// <summary>
     /// Waits until each of this replica's newest entries is chosen, or can no longer be. Otherwise a client that reads
-    /// the store after Ready could see the old entry of a key, and never receive the new one; and a snapshot could
-    /// leave out a new key that only this replica has accepted so far, because it is made of the keys of any majority.
+    /// after the Ready event could see a key's old entry, and never receive the new one. A snapshot, which lists the
+    /// keys of any majority, could also miss a new key that only this replica has accepted so far.
     /// </summary>
     public async Task SettleNewestAsync(CancellationToken cancellation)
     {
@@ -62,7 +62,7 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
     {
         var epoch = context.Store.State.Epoch;
         if (await cursor.ClearBeforeAsync(epoch, cancellation) is { } clear) yield return clear;
-        // A watch notes that it has caught up before it sleeps, or the watermarks of that time would not count for it.
+        // Record that the watch has caught up before it sleeps, or it could not use the watermarks taken meanwhile.
         if (cursor.IsBehind) patience = TimeSpan.Zero;
         var page = await context.Feed.NextAsync(cursor.Subscription, cursor.Position, epoch, patience, cancellation);
         cursor.NotePage(page.IsRecent);
@@ -78,7 +78,7 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
             for (; started < Math.Min(wanted.Count, i + _readAhead); started++)
                 context.Reads.Prefetch(wanted[started].Key, wanted[started].Change, cursor.StaleUpTo);
             var entry = await context.ReadAsync(change.Key, change.Change, cursor.StaleUpTo, cancellation);
-            // The lock on a new key is no deletion, but it can hide one that only the others have erased (rule R119).
+            // A lock on a new key is not a deletion, but can hide a tombstone that only the peers have erased (R119).
             var isErased = entry is { IsBlank: true }
                 && context.Replica.ReadLocal(change.Key)?.MayBeErasedBefore(entry) is true;
             if (entry is { IsBlank: true }) entry = null;

@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>The next changes that concern a watch.</summary>
 /// <param name="Start">The watch has nothing to deliver up to this change number, whatever was erased since.</param>
 /// <param name="End">The page covers everything up to this change number.</param>
-/// <param name="IsRecent">The page comes from memory, so it skips no key that has changed again since.</param>
+/// <param name="IsRecent">Whether the page is from memory, and so omits no key that has since changed again.</param>
 internal readonly record struct FeedPage(IReadOnlyList<Changed> Changes, long Start, long End, bool IsRecent);
 
 /// <summary>A key that this replica stored under a change number.</summary>

@@ -6,11 +6,11 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>
-/// The changes of the other replicas, read once for all watchers. A full replica refuses values, so its own feed does
-/// not show them (rule R142).
+/// The changes of the other replicas, read once for all watchers while the local disk is full. This replica then
+/// rejects new values, so its own feed does not show them (rule R142).
 /// </summary>
 /// <remarks>
-/// Ending the watch would not help an embedded store or a client with one address: they have no other node.
+/// Ending the watch instead would not help an embedded store or a client with one address: they cannot fail over.
 /// </remarks>
 internal sealed class PeerFeeds(
     IAcceptorStore own, ClusterContext cluster, SettlingReader settling, CoalescedReads reads, CancellationToken stop)
@@ -30,7 +30,7 @@ internal sealed class PeerFeeds(
     private readonly Queue<PeerPage> _pages = new();
     private readonly HashSet<(NodeId Peer, long Since)> _requested = [];
 
-    /// <summary>The peers that watchers must follow; none while this replica stores values.</summary>
+    /// <summary>The peers that watchers must follow; empty unless this replica's disk is full.</summary>
     public IReplicaLink[] Needed => own.Room < DiskRoom.Full
         ? []
         : [.. cluster.Replicas.Links.Skip(1).Where(link => link is { IsVoting: true, IsFilling: false })];
@@ -66,8 +66,8 @@ internal sealed class PeerFeeds(
     }
 
     /// <returns>
-    /// A ticket of <see cref="CoalescedReads"/>. Later reads show this change or a newer one, unless it can no longer
-    /// be chosen.
+    /// A read ticket of <see cref="CoalescedReads"/>. Reads after it show this change or a newer one, unless the change
+    /// can no longer be chosen.
     /// </returns>
     public Task<long> SettleAsync(PeerPage page, ChangedKey changed)
     {
@@ -94,7 +94,7 @@ internal sealed class PeerFeeds(
 }
 
 /// <summary>The rows that a peer has stored after one of its change numbers; at least one.</summary>
-/// <param name="OwnChange">The last change of this replica when the page had arrived.</param>
+/// <param name="OwnChange">This replica's last change number when the page arrived.</param>
 internal sealed record PeerPage(
     IReplicaLink Peer, long ConfigurationEpoch, long Since, IReadOnlyList<ChangedKey> Changes, long OwnChange)
 {

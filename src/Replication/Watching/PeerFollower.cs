@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;
 
-/// <summary>Delivers the changes of the peers to one watch, while this node's replica is full (rule R142).</summary>
+/// <summary>Delivers the peers' changes to one watch, while this node's disk is full (rule R142).</summary>
 internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, FeedFollower feed)
 {
     /// <summary>
@@ -15,8 +15,8 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
     private bool _mayRest;
 
     /// <summary>
-    /// Moves a new watch to the latest change of each peer. A full replica's catch-up positions stand still, so the
-    /// watch would otherwise repeat all changes since the disk filled up.
+    /// Moves a new watch to the latest change of each peer. Catch-up positions do not advance on a full disk, so the
+    /// watch would otherwise replay all changes since the disk filled up.
     /// </summary>
     public async Task SkipToNewestAsync(CancellationToken cancellation)
     {
@@ -64,8 +64,8 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
     }
 
     /// <summary>
-    /// Delivers changes from a page of a peer. A peer does not say which deletions it has erased. But this replica has
-    /// stored each of them (rule R28), so its own changes come first wherever one may be missing.
+    /// Delivers changes from a peer's page. A peer does not report which tombstones it has erased, but this replica has
+    /// stored each of them (rule R28). So wherever one may be missing, the local changes are delivered first.
     /// </summary>
     private async IAsyncEnumerable<WatchEvent> DeliverAsync(
         PeerPage page, [EnumeratorCancellation] CancellationToken cancellation)

@@ -11,7 +11,7 @@ namespace OrleansKv.Storage;
 /// <exception cref="StoreException">Thrown by every method: the database is damaged or cannot be read.</exception>
 internal sealed class RocksDatabase : IDisposable
 {
-    /// <summary>The names of the column families of the registers, the changes and the meta rows.</summary>
+    /// <summary>The names of the column families: registers (the keys' records), changes, and metadata.</summary>
     private static readonly string[] FamilyNames = ["default", "changes", "meta"];
 
     private const byte ForceOptimized = 3;
@@ -19,7 +19,7 @@ internal sealed class RocksDatabase : IDisposable
     private const int BlockCacheTier = 1;
     private const string VersionProperty = "rocksdb.current-super-version-number";
 
-    // Native options of calls, which all databases share and which are never freed.
+    // Native read and write options, shared by all databases and never freed.
     private static readonly nint Synced;
     private static readonly nint Unlogged;
     private static readonly nint WithValues;
@@ -79,7 +79,7 @@ internal sealed class RocksDatabase : IDisposable
                 all.Database, path, count, FamilyNames, all.Families, _families, errorIfLogExists: 0, ref error)
             : rocksdb_open_column_families(
                 all.Database, path, count, FamilyNames, all.Families, _families, ref error);
-        if (logs is not null) Directory.Delete(logs, recursive: true); // what they have is in memory
+        if (logs is not null) Directory.Delete(logs, recursive: true); // their contents are now in memory
         ThrowIf(error);
         _isOpen = true;
         Registers = new(this, _families[0]);
@@ -192,7 +192,7 @@ internal sealed class RocksDatabase : IDisposable
     }
 
     /// <summary>Tells RocksDB the free space, so that it starts no compaction that would not fit.</summary>
-    /// <returns>The given disk use, with what compactions need; unchanged if the database is closed.</returns>
+    /// <returns>The given disk usage with the compaction figures added; unchanged if the database is closed.</returns>
     public DiskUse LimitCompactions(DiskUse disk)
     {
         Interlocked.Increment(ref _uses);
@@ -210,10 +210,10 @@ internal sealed class RocksDatabase : IDisposable
     /// Compacts all registers, and copies the live records out of the oldest blob files, which are then deleted.
     /// </summary>
     /// <param name="share">The fraction of the blob files to rewrite, 0 to 1.</param>
-    /// <param name="spare">Bytes of the disk that may be used until it ends: fewer files are copied if need be.</param>
+    /// <param name="spare">The free bytes that the compaction may use; fewer files are rewritten if necessary.</param>
     /// <param name="withChanges">Whether to compact the column family of changes too.</param>
     /// <returns>
-    /// How many files were copied. Null when it was stopped, failed, or needs more space than there is. Other errors
+    /// The number of blob files rewritten. Null if the compaction was stopped, failed, or lacked space. Other errors
     /// are reported by the next write.
     /// </returns>
     public int? Compact(double share, long spare, bool withChanges = false)
@@ -232,10 +232,10 @@ internal sealed class RocksDatabase : IDisposable
             rocksdb_compactoptions_set_bottommost_level_compaction(options, ForceOptimized);
             rocksdb_compactoptions_set_blob_garbage_collection_policy(options, ForceGarbageCollection);
             rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(
-                options, Math.Min(1, (copied + 0.5) / Math.Max(1, files.Count))); // between two: it is rounded down
+                options, Math.Min(1, (copied + 0.5) / Math.Max(1, files.Count))); // + 0.5: RocksDB rounds it down
             rocksdb_compact_range_cf_opt(_database, Registers.Handle, options, 0, 0, 0, 0);
             if (withChanges) rocksdb_compact_range_cf_opt(_database, Changes.Handle, options, 0, 0, 0, 0);
-            return _isStopped || old.Overlaps(TableNames()) ? null : copied; // a complete one replaces all tables
+            return _isStopped || old.Overlaps(TableNames()) ? null : copied; // a full compaction leaves no old table
         }
         catch (Exception e) when (e is StoreException or IOException or UnauthorizedAccessException)
         {
@@ -247,7 +247,7 @@ internal sealed class RocksDatabase : IDisposable
         }
     }
 
-    /// <summary>Ends a compaction in progress; no other one begins.</summary>
+    /// <summary>Cancels any compaction in progress, and prevents new ones.</summary>
     public void StopCompacting()
     {
         _isStopped = true;
@@ -269,7 +269,7 @@ internal sealed class RocksDatabase : IDisposable
         ThrowIf(error);
     }
 
-    /// <summary>Writes the rows that are only in the log and in memory to files.</summary>
+    /// <summary>Flushes the memtables to SST files.</summary>
     /// <param name="waits">
     /// If false, the flush is only started. It is skipped if another one is in progress, or during a write stall.
     /// </param>
@@ -304,12 +304,12 @@ internal sealed class RocksDatabase : IDisposable
         return Path.Combine(_path, $"{number:d6}.log");
     }
 
-    /// <summary>Begins a new write-ahead log, and writes all rows of the earlier ones to files.</summary>
+    /// <summary>Rotates the WAL, and flushes all rows of the earlier logs to SST files.</summary>
     public void ReplaceLog()
     {
         using var use = Use();
 
-        // RocksDB keeps a log that is empty, so something must be written first. No meta row has this name.
+        // RocksDB does not rotate an empty WAL, so write something first. No meta row has this name.
         using var batch = new RocksBatch();
         batch.Delete(Meta, "-"u8);
         Write(batch);
@@ -448,7 +448,7 @@ internal sealed class RocksDatabase : IDisposable
         SpinWait.SpinUntil(() => Volatile.Read(ref _uses) == 0);
         lock (_snapshots)
         {
-            // RocksDB would not free them.
+            // Closing the database does not free its open snapshots.
             foreach (var snapshot in _snapshots) rocksdb_release_snapshot(_database, snapshot);
             _snapshots.Clear();
         }

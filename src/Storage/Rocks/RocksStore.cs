@@ -10,7 +10,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 public sealed class RocksStore : IAcceptorStore
 {
-    /// <summary>How long a stop waits for its flush. The log still has every commit if that is too short.</summary>
+    /// <summary>How long a shutdown waits for its flush. After a timeout, the WAL still has every commit.</summary>
     private static readonly TimeSpan LongestLastFlush = TimeSpan.FromSeconds(6);
 
     /// <summary>How long a node waits for its store to flush and close: less than systemd waits for the node.</summary>
@@ -31,11 +31,11 @@ public sealed class RocksStore : IAcceptorStore
     private readonly FileCheck _files;
     private readonly ManifestCheck _manifest;
 
-    /// <summary>Null if the store had lost commits before it was opened, or if a test recycles its logs.</summary>
+    /// <summary>Replaces a lost WAL. Null if the store had already lost commits, or a test recycles its logs.</summary>
     private readonly LogGuard? _log;
 
     /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
-    /// <remarks>For the thread that commits, as are the next two fields.</remarks>
+    /// <remarks>Used only by the writer thread, as are the next two fields.</remarks>
     private readonly Dictionary<Key, StoredRow?> _standIns = [];
 
     /// <summary>The rows that catch-up has read for the next commit; null for an absent one.</summary>
@@ -119,7 +119,7 @@ public sealed class RocksStore : IAcceptorStore
     /// <summary>The free space and the size of the disk, measured at each call.</summary>
     public DiskUse Use => _folder.MeasureUse();
 
-    /// <summary>Called with the time that writing and syncing a commit took; null: it is not measured.</summary>
+    /// <summary>Called with the duration of each commit's write and sync; null if that is not measured.</summary>
     public Action<TimeSpan>? Synced { get; set; }
 
     /// <summary>
@@ -220,15 +220,15 @@ public sealed class RocksStore : IAcceptorStore
             _standIns.Clear();
             _absent = KeySpan.None;
             Begin(prepared);
-            // Before the write: a reader of changes misses an erased tombstone even before the commit is published,
-            // and must be able to tell (R153).
+            // Publish this before the write: a change scan can miss an erased tombstone even before the commit is
+            // published, and must be able to detect that (rule R153).
             Volatile.Write(ref _erasingUpTo, prepared.State.ErasedUpTo);
             if (_keys.Begin(prepared) is { } totals && prepared.State.Level >= DiskLevels.Totals)
                 prepared = prepared with { State = prepared.State with { Totals = totals } };
             var began = _options.Time.GetTimestamp();
             _writer.Write(prepared);
             Synced?.Invoke(_options.Time.GetElapsedTime(began));
-            // Only after the sync: a mark that is ahead of the database would look like data loss after a crash.
+            // Advance the sync mark only now: if it were ahead of the database, a crash would look like data loss.
             _mark.Advance(prepared.State.Commits, prepared.State.LastChange);
             if (batch.Level != 0) StoreBarrier.Put(_folder.Path);
             _keys.Add(prepared);
@@ -241,8 +241,8 @@ public sealed class RocksStore : IAcceptorStore
         }
         catch (Exception e)
         {
-            // It is unknown what is on disk now. A second sync may report success for lost pages; only a restart reads
-            // what is really there (R5).
+            // The state of the disk is now unknown. A second sync may report success for lost pages; only a restart
+            // reads what is really there (rule R5).
             _isBroken = true;
             if (e is StoreException { IsDamage: true } damage) throw _damage.Recorded(damage);
             throw;
@@ -273,7 +273,7 @@ public sealed class RocksStore : IAcceptorStore
         {
             var key = _walks.DecodeKey(rows.Key);
             if (IsKnownToHaveValue(key, erasures)) return (key, true);
-            // A small record comes with its key; a large one is in a file of its own, and looks empty here.
+            // A small record is stored inline. A large one is in a blob file, and appears empty here.
             var row = rows.Value.IsEmpty ? Read(key) : _walks.Published(rows.Value).Register;
             return (key, row.HasValueIn(ClearEpochs.Of(key, State.Epoch)));
         });
@@ -334,8 +334,8 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// Begins to read and verify everything on the disk; one at a time. Dispose the result before the store. Blocks
-    /// while the rows in memory are written to files.
+    /// Starts a scrub, which reads and verifies the whole store. Only one may run at a time, and it must be disposed
+    /// before the store. Blocks while the memtables are flushed.
     /// </summary>
     /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
     public StoreScrub BeginScrub()
@@ -345,8 +345,8 @@ public sealed class RocksStore : IAcceptorStore
         return new(_folder.Path, _database, _options, Identity.Boot, _damage.Recorded);
     }
 
-    /// <summary>Finds where a slow pass over all keys should begin: elsewhere after each start of the node.</summary>
-    /// <returns>Null: at the first key.</returns>
+    /// <summary>Picks the key at which a background pass over all keys begins. It varies between restarts.</summary>
+    /// <returns>Null to begin at the first key.</returns>
     /// <exception cref="StoreException">The store is damaged, or cannot be read.</exception>
     public string? FindStartOfPass()
     {
@@ -361,10 +361,10 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// Checks that the store's files are still in its folder. Replaces a lost or truncated write-ahead log, and a
-    /// truncated manifest, whose contents are all in memory. For one thread at a time, beside the commits.
+    /// Checks that the store's files are still in its folder. Rebuilds a lost or truncated WAL, or a truncated
+    /// manifest, from memory. Call it from one thread at a time; it may run concurrently with commits.
     /// </summary>
-    /// <returns>Whether one of those was replaced since the previous call.</returns>
+    /// <returns>Whether the WAL or the manifest was rebuilt since the previous call.</returns>
     /// <exception cref="StoreException">Other files are gone, and the store accepts no more commits.</exception>
     public bool CheckFiles()
     {
@@ -376,7 +376,7 @@ public sealed class RocksStore : IAcceptorStore
             var hasReplaced = _log.Check();
             if (_mark.IsIn(_folder.Path)) return hasReplaced;
 
-            // Without a mark, the next start would take the vote from a disk that has lost nothing.
+            // Recreate the missing sync mark, or the next start would make this intact replica a non-voter.
             var last = _committed;
             using (var mark = SyncMark.Open(_folder.Path, Identity.DiskId)) mark.Begin(last.Commits, last.LastChange);
             throw StoreErrors.MarkRewritten(_folder.Path, SyncMark.FileName);
@@ -412,21 +412,21 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// Writes the rows of the write-ahead log to files, so that a stopped store does not depend on a file that looks
-    /// like a disposable log. Called after the last commit; a failure leaves the log as it is.
+    /// Flushes the memtables, so that a stopped store does not depend on its WAL, which looks like a disposable log
+    /// file. Called after the last commit; a failure leaves the WAL as it is.
     /// </summary>
     public void FlushForStop()
     {
         if (_isDisposed || _isBroken || Loss is not null) return;
         try
         {
-            CheckFiles(); // a flush must not write into a folder that was exchanged
+            CheckFiles(); // never flush into a folder that has replaced this store's
             if (Room < DiskRoom.Exhausted) _database.FlushWithin(LongestLastFlush);
-            _mark.Begin(_committed.Commits, _committed.LastChange); // both slots alike, which shows a clean stop
+            _mark.Begin(_committed.Commits, _committed.LastChange); // two equal slots in the mark mean a clean stop
         }
         catch (IOException)
         {
-            // The next start replays the log, or says what is wrong.
+            // The next start replays the WAL, or reports the problem.
         }
     }
 
@@ -470,7 +470,7 @@ public sealed class RocksStore : IAcceptorStore
 
     internal CensusCompletion Census { get; } = new();
 
-    /// <summary>Writes the rows that are only in the log and in memory to files. For tests.</summary>
+    /// <summary>Flushes the memtables to SST files. For tests.</summary>
     internal void Flush()
     {
         try
@@ -512,8 +512,8 @@ public sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// The row as of the last published commit. A read that overlaps the beginning or the end of a commit is repeated,
-    /// so that no reader sees a row of a commit while another one still reads the state before it.
+    /// Reads a row as of the last published commit. A read that overlaps the start or end of a commit is retried, so
+    /// that one reader never sees a commit's row while another still sees the state before that commit.
     /// </summary>
     private StoredRow? Row(Key key, bool isOnce)
     {
@@ -555,7 +555,7 @@ public sealed class RocksStore : IAcceptorStore
     {
         var disk = _database.LimitCompactions(_folder.MeasureUse());
         if (_options.QuotaBytes is null) return disk;
-        // The output of a compaction counts once it replaces the input. Otherwise making room would use up the quota.
+        // Count a compaction's output only once it replaces the input, or freeing space would use up the quota.
         return disk with { StoreBytes = _database.DataBytes + _folder.OverheadBytes };
     }
 

@@ -8,8 +8,8 @@ internal static class ClockWait
     private const int MajorityTimeout = 80;
 
     /// <summary>
-    /// Waits until the store's time is known, and returns its upper bound (rules R47 and R60). That takes one ping
-    /// answered by a majority, after the first streams are opened or this node's clock is set.
+    /// Waits until the store's time is known, and returns its upper bound (rules R47 and R60). After the node connects,
+    /// or its clock is set, that takes one ping answered by a majority.
     /// </summary>
     /// <returns>Null if it is not known in time, or no majority is reachable.</returns>
     public static async ValueTask<long?> WaitForClocksAsync(this ClusterContext cluster, Deadline deadline)
@@ -17,8 +17,8 @@ internal static class ClockWait
         for (var waited = 0; ; waited += ClockPause)
         {
             var median = cluster.StoreTime.Median;
-            // Of two clocks that disagree, the faster would decide. A third is worth a wait, and if its node seems to
-            // be up, even a refused change.
+            // If only two clocks are known and they disagree, the faster one would win. So wait for a third. If its
+            // node seems to be up, keep waiting even if the change then times out.
             var isWorthAWait = median.IsKnown && cluster.Agreement.AwaitsAnotherClock(median)
                 && cluster.Clock.Until(deadline) > cluster.Timing.Operation / 2;
             var awaitsThird = isWorthAWait || (median.IsKnown && cluster.Agreement.IsPremature(median));

@@ -7,11 +7,11 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
 internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden)
 {
-    /// <summary>Milliseconds between two looks at the reports of the peers.</summary>
+    /// <summary>How often the peers' policy versions are polled, in milliseconds.</summary>
     private const int Pause = 20;
 
     /// <summary>
-    /// The lease with a margin, because the monotonic clocks of two machines may run at different speeds.
+    /// How long a node may use its cached policies, plus 10%, since monotonic clocks can run at different speeds.
     /// </summary>
     private static readonly TimeSpan LongestLease = PolicyCopy.Lease * 1.1;
 
@@ -22,7 +22,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         new WriteResult.NotApplied("The history policies were changed meanwhile: check them, and try again.");
 
     /// <inheritdoc cref="IHistoryStore.EditPoliciesAsync"/>
-    /// <param name="abandoned">The client has left: the edit continues, unless another one has come first.</param>
+    /// <param name="abandoned">Signals that the client has left. The edit continues unless overtaken.</param>
     public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
@@ -38,25 +38,26 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
     }
 
     /// <summary>Applies the edit by compare-and-set, and repeats it if another edit came first.</summary>
-    /// <returns>If committed, with the version that has the edit.</returns>
+    /// <returns>The result. If it is Committed, its revision is the policy version with the edit.</returns>
     private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         WriteResult? doubt = null;
         var deadline = cluster.Clock.Deadline;
         var firstDeadline = deadline;
-        var trimmed = 0L; // the version whose hidden revisions are gone; before the first there are none
+        var trimmed = 0L; // the last version whose hidden revisions were trimmed; version 0 has none
         while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
         {
             if (await cluster.WaitForClocksAsync(deadline) is not { } now) break;
             if (edit(table) is not { } edited) return doubt ?? TooMany;
             var bytes = WithoutFutureTimes(edited, now).ToBytes();
 
-            // An absent node may have stored another edit, and a running one may still be trimming for one. So even an
-            // edit that changes nothing writes a new version, which both lose to (rule R167).
+            // Another edit may be stranded on a node that is down, or still trimming histories on one that is up. So
+            // even a no-op edit writes a new version, which makes their compare-and-sets fail (rule R167).
             var changesNothing = bytes.AsSpan().SequenceEqual(table.ToBytes());
             if (changesNothing && table.Version == 0)
             {
-                // A first version would make every change look up its policy. No edit trims yet, so settling is enough.
+                // Storing a first version would make every change look up its policy. Without policies no edit can be
+                // trimming, so a settled read is enough.
                 var settled = await operations.ReadByProposingAsync(PolicyTable.Key, deadline);
                 if (settled is ReadResult.Unavailable) break;
                 if (settled is ReadResult.Found) continue;
@@ -67,7 +68,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
             var mayBeAbandoned = abandoned.IsCancellationRequested || cluster.Clock.IsPast(firstDeadline);
             if (!changesNothing && table.Version != trimmed && mayBeAbandoned) return doubt ?? Overtaken;
 
-            // A policy that keeps more would bring back revisions that readers have already seen disappear (rule R145).
+            // Trim first: a wider policy would bring back revisions that readers have seen disappear (rule R145).
             if (table.Version != trimmed && edited.WidenedSince(table).ToArray() is [_, ..] prefixes)
             {
                 foreach (var prefix in prefixes)

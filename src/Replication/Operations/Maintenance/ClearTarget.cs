@@ -6,13 +6,13 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 internal static class ClearTarget
 {
     /// <summary>
-    /// Milliseconds until a target expires, which only releases up to 0.8 obey. They install no target, so without an
-    /// expiry one could outlast a rollback, and clear the store at the next upgrade.
+    /// The time to live of a target, in milliseconds; only releases up to 0.8 honor it. They never carry out the clear,
+    /// so without an expiry a target could outlast a rollback, and clear the store at the next upgrade.
     /// </summary>
     private const long LifeInOlderReleases = 10_000;
 
-    /// <summary>Creates the change that raises the target. Its condition fails if the target is that high.</summary>
-    /// <param name="now">The earliest time of the store, in Unix milliseconds.</param>
+    /// <summary>Creates the change that raises the target. It fails if the target is already that high.</summary>
+    /// <param name="now">A lower bound for the store's time, in Unix milliseconds.</param>
     public static Change Raise(OperationId id, long epoch, long now) => Change.Set(
         id, IntegerValue.Of(epoch, Value.Json), Condition.AtMost(epoch - 1), Math.Max(0, now) + LifeInOlderReleases);
 

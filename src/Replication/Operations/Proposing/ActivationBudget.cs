@@ -8,11 +8,11 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 internal sealed class ActivationBudget(ClusterContext cluster)
 {
-    /// <summary>The activations a second: more than interactive use needs, and a small part of a flood.</summary>
+    /// <summary>Activations per second: more than interactive use needs, but a small fraction of a flood.</summary>
     public const int PerSecond = 100;
 
     /// <summary>
-    /// The idle keys a second from which none gets a grain. Those grains would only evict each other.
+    /// The rate of commands on idle keys that counts as a flood. No key then gets a grain, as they would only thrash.
     /// </summary>
     public const int FloodPerSecond = 333;
 
@@ -21,7 +21,7 @@ internal sealed class ActivationBudget(ClusterContext cluster)
     /// <summary>How long a flood may pause, in milliseconds, before it counts as over.</summary>
     private const int FloodGap = 200;
 
-    /// <summary>When the idle keys so far would have passed at the rate of a flood. Lost updates do no harm.</summary>
+    /// <summary>When a leaky bucket of idle keys, draining at the flood rate, is empty. Races are harmless.</summary>
     private long _demandUntil = long.MinValue;
 
     /// <summary>When the bucket will be full again, on <see cref="OperationClock.Now"/>.</summary>
@@ -40,7 +40,7 @@ internal sealed class ActivationBudget(ClusterContext cluster)
         }
     }
 
-    /// <summary>Counts an idle key, and returns whether more than a second's worth of a flood has piled up.</summary>
+    /// <summary>Counts an idle key, and returns whether the leaky bucket now holds more than 1 s of them.</summary>
     private bool IsFlood()
     {
         var now = cluster.Clock.Now;

@@ -63,7 +63,7 @@ public sealed class ActiveKey
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            proposal.Fail(e); // a call without a reply has no other way to its caller
+            proposal.Fail(e); // the grain call is one-way, so an exception would not reach the caller
         }
     }
 

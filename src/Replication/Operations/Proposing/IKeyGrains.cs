@@ -4,8 +4,8 @@ using OrleansKv.Replication.Operations.Reads;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// How Orleans plugs in to a replica: its membership, and the key grains of this node's silo. A call is a message
-/// without a reply. It may be late or lost, and activates the grain if necessary.
+/// The replica's interface to Orleans: the membership, and the key grains of this node's silo. Calls are one-way. They
+/// may be delayed or lost, and activate the grain if necessary.
 /// </summary>
 public interface IKeyGrains
 {

@@ -5,8 +5,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Finds the term under which a key's proposer begins without a prepare: a part of the term that this node has prepared
-/// for all its keys, or the term of the key's evicted proposer (rules R12, R57 and R127).
+/// Finds a term that lets a key's new proposer skip the prepare. It either claims the key under the share term, which
+/// this node has prepared for all its keys, or resumes the term of an evicted proposer (rules R12, R57 and R127).
 /// </summary>
 internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
 {
@@ -19,9 +19,9 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     private volatile ShareTerm? _share;
 
     /// <summary>
-    /// Reads this node's row of the key, and claims the key if possible. Called outside the lock of the proposer,
-    /// because it may read the disk. A row that is outdated when it is used leads to a term that another proposer has
-    /// resumed, or that the other replicas reject.
+    /// Reads this node's row of the key, and claims the key if possible. Called outside the proposer's lock, because it
+    /// may read the disk. A stale row is harmless: it yields a term that another proposer has already resumed, or that
+    /// the other replicas reject.
     /// </summary>
     public Found Find()
     {

@@ -5,14 +5,14 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// The keys that are in use at this node, each with its one proposer. Once a key has a grain, the activation keeps its
-/// entry, and evicting the entry deactivates the grain. An evicted proposer parks its term (rule R12).
+/// The keys that are in use at this node, each with its single proposer. A key's grain holds its entry, and evicting
+/// the entry deactivates the grain. An evicted proposer saves its term for the key's next proposer (rule R12).
 /// </summary>
 /// <remarks>
 /// The policy is a variant of 2Q. A new entry joins a short FIFO queue, so the keys of a scan evict each other. It is
 /// promoted to the main queue if it is used again there, or soon after its eviction. A key that is read without a grain
-/// enters the main queue with its second read. The main queue is a clock: its oldest key is evicted unless it was used
-/// since its last turn.
+/// enters the main queue on its second read. The main queue uses CLOCK (second chance): its oldest key is evicted
+/// unless it was used since the previous sweep.
 /// </remarks>
 /// <param name="capacity">In bytes.</param>
 public sealed class ProposerCache(ClusterContext cluster, Replica own, long capacity)

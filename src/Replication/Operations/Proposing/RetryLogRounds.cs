@@ -4,8 +4,8 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Gets a newer <see cref="RetryLog"/> when this node's copy is not enough (rules R104 to R107). All changes that need
-/// one share the next <see cref="RetryLogUpdate"/>.
+/// Fetches a newer <see cref="RetryLog"/> when this node's copy is too old or lacks a retry (rules R104 to R107). All
+/// changes that are waiting for one share the next <see cref="RetryLogUpdate"/>.
 /// </summary>
 internal static class RetryLogRounds
 {

@@ -7,14 +7,14 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>
-/// Finds the revision floor of a backup: a number that no entry chosen so far exceeds, even if its key has been
-/// deleted, erased or cleared since. It stores nothing, so it also works on a full disk.
+/// Finds the revision floor of a backup: an upper bound for the revisions of all entries chosen so far, even if their
+/// keys have since been deleted, erased or cleared. It stores nothing, so it also works on a full disk.
 /// </summary>
 /// <remarks>
-/// Every majority has a replica that accepted a chosen entry. That replica still holds it or a later entry of the key,
-/// whose revision is no lower (rule R14), or has the revision in its floor (rule R27). So the highest of all rows and
-/// floors of a majority is enough. This replica knows its own. Of a peer, only the rows that catch-up has not examined
-/// are needed (rule R31), and the floor.
+/// For each chosen entry, every majority includes a replica that accepted it. That replica still holds it or a later
+/// entry of the key, whose revision is no lower (rule R14), or its floor covers the revision (rule R27). So the maximum
+/// over the rows and floors of a majority is enough. This replica knows its own maximum. From a peer, it needs only the
+/// floor and the rows that catch-up has not examined (rule R31).
 /// </remarks>
 internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
 {
@@ -24,7 +24,7 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
-    /// <returns>Null if no majority could tell within the time of an operation.</returns>
+    /// <returns>The floor; null if no majority answered within the operation timeout.</returns>
     public async Task<long?> RunAsync(CancellationToken cancellation)
     {
         for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
@@ -48,13 +48,13 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
                 highest = Math.Max(highest, revision);
                 heard = heard.With(peer.Node);
             }
-        // Last, so that it covers every row of a peer that was skipped because this replica had it.
+        // Read the local maximum last, so that it covers the peers' rows that were skipped as already present here.
         return quorum.IsMet(heard) && replica.Store.HighestRevision is { } own ? Math.Max(highest, own) : null;
     }
 
     /// <summary>
-    /// Finds the highest revision that a peer knows and this replica may lack. Rows of older clear epochs cannot be
-    /// read, so the peer must have erased them. Its floor is asked for last: what it erases meanwhile is in it.
+    /// Finds the highest revision that a peer knows and this replica may lack. The peer must have erased its cleared
+    /// rows, which cannot be read. Its floor is read last, so that it covers any rows erased in the meantime.
     /// </summary>
     private async Task<long?> OfPeerAsync(IReplicaLink peer, long configuration, Deadline deadline)
     {
@@ -71,7 +71,7 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
                 if (revisions.Contains(null) || cluster.Clock.IsPast(deadline)) return null;
                 highest = Math.Max(highest, revisions.Max() ?? 0);
             }
-            // Only a page that is not full reaches the end: a key that changes meanwhile moves there.
+            // Continue until a page is not full, because a key that changes meanwhile moves to the end.
             if (page.Count == Limits.PageKeys) since = page[^1].Change;
             else if (await PointAsync(peer) is not { } after || after.Epoch != before.Epoch) return null;
             else return Math.Max(highest, after.Revision);

@@ -6,8 +6,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Says which node owns a key (rule R110): for changes, locks and gets, for the placement of its grain, and for the
-/// status, by which clients route. Two nodes may disagree for a moment, which costs speed and never safety.
+/// Determines which node owns a key (rule R110). The answer routes changes, locks and gets, places the key's grain, and
+/// goes into the status for client routing. Nodes may briefly disagree, which costs speed but never safety.
 /// </summary>
 public sealed class KeyOwners
 {
@@ -37,21 +37,21 @@ public sealed class KeyOwners
             var silos = ActiveSilos;
             var voters = members - Yielding;
             if (voters - _cluster.Replicas.Unfit is { IsEmpty: false } fit) voters = fit;
-            // Embedded nodes that stop together still write the last states of their grains, under their share terms.
+            // All embedded nodes are stopping. They keep their keys, so that their grains' last writes need no prepare.
             if (voters.IsEmpty && silos.IsEmpty) return members;
             return (voters & silos) is { IsEmpty: false } withSilos ? withSilos : voters;
         }
     }
 
     /// <summary>
-    /// The nodes that must not own keys at present, because they are no voters, are still being filled or stopping, or
-    /// their disks hang.
+    /// The nodes that must not own keys at present: non-voters, and nodes that are being filled, are stopping, or have
+    /// a hung disk.
     /// </summary>
     public NodeSet Yielding
     {
         get
         {
-            // Added nodes get their keys when the change ends, so that keys move only once.
+            // Added nodes get their keys only when the reconfiguration ends, so that keys move only once.
             var voters = _cluster.Replicas.Quorum.Old.Counted;
             var self = NodeSet.Of(_cluster.Self);
             var all = _own.IsYielding || _own.IsFilling ? self : self - voters;
@@ -82,7 +82,7 @@ public sealed class KeyOwners
     /// Picks the key's owner by rendezvous hashing over the eligible nodes that this node can reach. If there are none,
     /// this node acts as the owner.
     /// </summary>
-    /// <param name="failed">Peers that are not asked again.</param>
+    /// <param name="failed">Peers to skip, because a request to them has already failed.</param>
     public NodeId OwnerOf(Key key, NodeSet failed = default)
     {
         Span<NodeId> reached = stackalloc NodeId[NodeId.Last];

@@ -11,7 +11,7 @@ internal sealed class SettledReads(ClusterContext cluster, OwnerClient ownerClie
 {
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        // The proposer has an entry chosen above every earlier accept, even if the key is absent.
+        // Run a round without a change. It supersedes or adopts every earlier accept, even if the key is absent.
         var (result, chosen) = await ownerClient.StepAsync(key, null, deadline);
         if (chosen is null)
             return new ReadResult.Unavailable((result as WriteResult.NotApplied)?.Reason ?? Refusals.NoAnswer);

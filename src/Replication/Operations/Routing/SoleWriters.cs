@@ -4,8 +4,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Guesses from this node's replica whether any other node uses a key (rule R110). The state of a grain has one writer,
-/// which saves a hop by proposing its changes itself. A wrong guess costs time only.
+/// Guesses from the local replica whether this node is a key's only writer (rule R110), as is usual for grain state. A
+/// sole writer saves a hop by proposing its changes instead of forwarding them. A wrong guess only costs time.
 /// </summary>
 internal sealed class SoleWriters(Replica replica)
 {
@@ -31,19 +31,19 @@ internal sealed class SoleWriters(Replica replica)
     public bool ProposesItself(Key key, Change change, bool hasShareTerm)
     {
         if (!replica.TryReadRow(key, out var row) || row?.Entry?.Lock is not null) return false;
-        // No node holds a term below the share term, so such a key is as good as new.
+        // A promise below the share term (the owner's term for all its keys) is void, so treat the key as new.
         if (row is null || row.Promised < replica.Store.State.Shares.Of(key, hasValue: true))
             return !hasShareTerm || change.Value?.Bytes.Length > MaxForwardedBytes;
         if (row.Entry is not { } entry || row.Promised.Node == replica.Node) return true;
-        if (change.IsDelete && row.Accepted.IsClaimed) return false; // a last change is not worth a term
+        if (change.IsDelete && row.Accepted.IsClaimed) return false; // a delete is not worth a prepare
         ref var slot = ref _last[Rendezvous.Weight(key, replica.Node) % (ulong)_last.Length];
         var last = slot is { } known && known.Key == key ? known : null;
-        // Every lock takes a ballot, and every other change a revision.
+        // Check that the key changed only through this node: a lock would use a ballot, any other change a revision.
         var wasAlone = row.Accepted == last?.Accepted.Next() && entry.Revision == last.Revision + 1
             && entry.Find(last.Id) is not null;
         var inARow = wasAlone ? last!.InARow + 1 : 0;
         slot = new(key, change.Id, row.Accepted, entry.Revision, inARow);
-        // At the first meeting, the other node is taken for the former writer.
+        // With no record of this key, assume that the writer has moved from the other node to this one.
         return last is null || inARow >= Streak;
     }
 

@@ -6,8 +6,8 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Decides the transactions of a group commit in order, each on what the earlier ones leave, and collects their writes
-/// in one record (rules R113 and R114). A member that is neither decided nor answered here returns to the queue.
+/// Decides the transactions of a group commit in order, each seeing the writes of the earlier ones, and collects the
+/// writes in one commit record (rules R113 and R114). A member that is not decided or answered returns to the queue.
 /// </summary>
 /// <param name="locked">The entry of each key of the group.</param>
 internal sealed class GroupDecision(
@@ -28,11 +28,11 @@ internal sealed class GroupDecision(
 
     public Value Record => _record ?? LockCodec.WriteRecord(Writes)!;
 
-    /// <summary>Milliseconds for all decisions: others abort an execution that holds its locks for too long.</summary>
+    /// <summary>The time for all decisions, in ms. Other nodes abort a group that holds its locks too long.</summary>
     private long Budget => cluster.Timing.Suspicion / 10;
 
     /// <summary>Decides as many of the transactions as the time budget allows.</summary>
-    /// <param name="extended">The plan of the only member with its further keys; null: there are none.</param>
+    /// <param name="extended">For a group of one, its plan with the additional keys; null if there are none.</param>
     public async ValueTask RunAsync(TransactionPlan? extended)
     {
         var began = cluster.Clock.Now;
@@ -47,7 +47,7 @@ internal sealed class GroupDecision(
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // The cause may be a write that is never committed.
+                // An earlier member's write, which may never commit, could be the cause. If so, retry this one alone.
                 if (Writes.Count > 0) member.IsAlone = true;
                 else member.SetException(e);
             }
@@ -67,11 +67,11 @@ internal sealed class GroupDecision(
             return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
         var states = TransactionRules.States(entries);
 
-        // An earlier attempt is looked for in the chosen entries, because this group may never commit (rule R113).
+        // Look for an earlier attempt only in the chosen entries, because this group may never commit (rule R113).
         var (earlier, stamp) =
             await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
-        // The clocks are measured again after a pause: another execution waits for that.
+        // The store's time is unknown, as after a pause. Leave the member for the next group, which waits for it.
         var median = cluster.StoreTime.Median;
         if (!median.IsKnown || cluster.Agreement.IsPremature(median)) return null;
 
@@ -101,8 +101,8 @@ internal sealed class GroupDecision(
         : entry;
 
     /// <summary>
-    /// The history policy to record with the write of a key. The history of a locked key cannot change, so its policy
-    /// is the one that the release will meet.
+    /// The history policy to record with the write of a key. A locked key's history cannot change, so the same policy
+    /// still applies when the lock is released.
     /// </summary>
     /// <returns>Null if the key has no history, and gets none.</returns>
     private HistoryRule? PolicyOf(Key key)

@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// </summary>
 internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, IProposer proposers)
 {
-    /// <summary>Milliseconds before a proposal for a commit-record key is retried.</summary>
+    /// <summary>Milliseconds before a proposal for a slot is retried.</summary>
     private const int Pause = 10;
 
     private static readonly int[] AnySlot = [0];
@@ -20,19 +20,19 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     private readonly Turns<int> _turns = new(SlotExecution.Slots, cluster.Time);
 
     /// <summary>
-    /// The free commit-record keys. The last one is taken first, so that few are in use and their terms are held.
-    /// Revision 0 means that a key's content is not known.
+    /// The free slots, used as a stack so that the same few stay in use and need no prepare. Revision 0 means that a
+    /// slot's content is unknown.
     /// </summary>
     private readonly List<SlotExecution> _free =
     [
         .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0)),
     ];
 
-    /// <summary>The number of transaction executions that hold a commit-record key or wait for one.</summary>
+    /// <summary>The number of transaction executions that hold a slot or wait for one.</summary>
     public int Users => _turns.Count;
 
-    /// <summary>Waits for a free commit-record key, and first cleans it up if its content is not known.</summary>
-    /// <param name="lastStart">Ends the wait for a free key before the deadline.</param>
+    /// <summary>Waits for a free slot, and first cleans it up if its content is unknown.</summary>
+    /// <param name="lastStart">An earlier deadline that applies only to the wait for a free slot.</param>
     /// <returns>Null if no slot could be opened in time; otherwise it must be given back.</returns>
     public async ValueTask<SlotLease?> TakeAsync(Deadline deadline, Deadline? lastStart = null)
     {
@@ -51,7 +51,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         return null;
     }
 
-    /// <summary>Returns a commit-record key to the pool.</summary>
+    /// <summary>Returns a slot to the pool.</summary>
     /// <param name="revision">The revision of the slot, if all keys of its record are released; otherwise 0.</param>
     public void GiveBack(SlotLease lease, long revision)
     {
@@ -86,7 +86,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         var first = await ProposeAsync(execution, record, deadline);
         if (first.Result is WriteResult.Committed) return (execution.Revision + 1, true);
         if (first.Result is not WriteResult.Unknown) return (0, false);
-        // Only an abort can keep a commit that is on its way from being chosen later.
+        // The commit may still be in flight, and only an abort can keep it from being chosen later.
         for (var end = deadline.NotBefore(cluster.Clock.RoundEnd); !cluster.Clock.IsPast(end);)
         {
             if ((await ProposeAsync(execution, SlotState.Empty, end)).Entry is { } slot)
@@ -98,7 +98,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     }
 
     /// <summary>
-    /// Removes the commit record from a key of any node's pool. A key that this node is using is left alone.
+    /// Removes the commit record from a slot of any node. A slot that this node is using is left alone.
     /// </summary>
     public async Task EmptyAsync(SlotExecution slot)
     {
@@ -115,7 +115,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         else turn.Dispose();
     }
 
-    /// <summary>Waits until a commit-record key is free.</summary>
+    /// <summary>Waits until a slot is free.</summary>
     /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
     private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
     {
@@ -126,8 +126,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     }
 
     /// <summary>
-    /// Makes a commit-record key ready for reuse: releases the locks that its record names, and then writes an abort,
-    /// because an earlier process's commit may still be in flight. Safe at any time and at any node.
+    /// Makes a slot ready for reuse: releases the locks that its commit record names, and then writes an abort, because
+    /// an earlier process's commit may still be in flight. Safe at any time and at any node.
     /// </summary>
     /// <returns>The revision at which the slot is open; 0 if it could not be opened.</returns>
     private async Task<long> AdoptAsync(SlotExecution slot, Deadline deadline)
@@ -144,7 +144,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
                 state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
             abort = entry.IsTombstone
-                ? FirstOpening() // the last one had an unknown outcome, and no revision matches a key without a value
+                ? FirstOpening() // still no value, so there is no revision to compare: create the slot again
                 : LockResolver.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
         }
         return 0;
