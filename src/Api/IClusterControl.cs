@@ -4,17 +4,17 @@ namespace OrleansKv.Api;
 public interface IClusterControl
 {
     /// <summary>Starts replacing a node's former disk with the empty one that the node is now running on.</summary>
-    /// <returns>The reason for a refusal; null if the replacement has started, now or earlier.</returns>
-    Task<string?> ReplaceDiskAsync(NodeId node);
+    /// <returns>Null if the replacement has started, now or earlier.</returns>
+    Task<ControlFailure?> ReplaceDiskAsync(NodeId node);
 
     /// <summary>Starts to change the voters. Nodes that are added must run with empty disks.</summary>
-    /// <returns>The reason for a refusal; null if the change has started, now or earlier, or is not needed.</returns>
-    Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove) =>
-        Task.FromResult<string?>("This node cannot change the voters.");
+    /// <returns>Null if the change has started, now or earlier, or is not needed.</returns>
+    Task<ControlFailure?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove) =>
+        Task.FromResult<ControlFailure?>(new("This node cannot change the voters."));
 
     /// <summary>Cancels the change of voters that is in progress, and returns to the previous voters.</summary>
-    /// <returns>The reason for a refusal; null on success, or if no change is in progress.</returns>
-    Task<string?> CancelChangeAsync() => Task.FromResult<string?>(null);
+    /// <returns>Null on success, or if no change is in progress.</returns>
+    Task<ControlFailure?> CancelChangeAsync() => Task.FromResult<ControlFailure?>(null);
 
     /// <summary>
     /// Starts comparing all replicas, each of which reads at no more than the given rate. The status of this node shows
@@ -29,3 +29,7 @@ public interface IClusterControl
     /// </summary>
     Task ReportBackupAsync(Caller caller, long keys) => Task.CompletedTask;
 }
+
+/// <summary>Why a change of the voters has not started, or is not known to have.</summary>
+/// <param name="IsUndecided">Whether the change may still take effect.</param>
+public sealed record ControlFailure(string Reason, bool IsUndecided = false);

@@ -92,15 +92,15 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         var asked = NodeChangeRequest.Parse(request.Query);
         if (asked.Problem is { } problem) return problem;
         if (await RequestBody.UnwantedAsync(request.Context, Bodiless) is { } unwanted) return unwanted;
-        var refusal = await (asked.Value! switch
+        var failure = await (asked.Value! switch
         {
             { Replace: { } node } => control.ReplaceDiskAsync(node),
             { Add: [], Remove: [] } => control.CancelChangeAsync(),
             var change => control.ChangeNodesAsync(change.Add, change.Remove),
         });
-        if (refusal is not null && UndecidedVoterChange.IsReportedBy(refusal))
-            return ResultMap.ProblemOf(new WriteResult.Unknown(refusal))! with { Detail = refusal };
-        if (refusal is not null)
+        if (failure is (var reason, IsUndecided: true))
+            return ResultMap.ProblemOf(new WriteResult.Unknown(reason))! with { Detail = reason };
+        if (failure?.Reason is { } refusal)
             return asked.Value!.Replace is null ? Problems.NotChanged(refusal) : Problems.NotReplaced(refusal);
         request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;

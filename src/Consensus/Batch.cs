@@ -106,15 +106,18 @@ public sealed class Batch
     /// <returns>False if it has to wait for a lock.</returns>
     internal bool Add(Proposal proposal)
     {
-        if (proposal is { Change: not null } or { Step: LockStep.Take }) LowerFutureTimes();
-        var (result, after) = proposal switch
+        if (proposal.CountsAsChange || proposal.Command is LockStep.Take) LowerFutureTimes();
+        var (result, after) = proposal.Command switch
         {
-            { WaitsFor: { } held } when held == Entry.Lock => (Waits, null),
-            { Change.TombstoneFloor: > 0 and var floor } => RaiseTombstone(floor),
-            { Change: { } change } => Decide(proposal, change),
-            { Step: LockStep.Take take } => Take(take),
-            { Step: LockStep.Release release } => Release(release),
-            { Step: LockStep.Trim trim } => Trim(trim),
+            _ when proposal.WaitsFor is { } held && held == Entry.Lock => (Waits, null),
+            ChangeAttempt attempt => Decide(proposal, attempt),
+            ValueExpiry expiry => Expire(proposal, expiry),
+            OutcomeLookup lookup => (LookUp(lookup), null),
+            TombstoneRaise raise => RaiseTombstone(raise.Floor),
+            LockStep.Take take => Take(take),
+            LockStep.Release release => Release(release),
+            LockStep.Purge => Trim(HistoryRules.Purged(Entry)),
+            HistoryTrim trim => Trim(HistoryRules.Trimmed(Entry, trim.Policy, trim.Now)),
             _ => (Unaltered, null),
         };
         if (result is WriteResult.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
@@ -128,6 +131,8 @@ public sealed class Batch
     }
 
     private WriteResult Unaltered => new WriteResult.Committed(Entry.Revision, false);
+
+    private WriteResult OutsideFence => new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult();
 
     /// <summary>
     /// Corrects times that a fast clock has left in the entry, before a retry is judged by them (rule R151).
@@ -144,7 +149,7 @@ public sealed class Batch
     {
         proposal.WaitsFor = Entry.Lock;
         HasWaiters = true;
-        if (proposal.Step is LockStep.Take(var wanted) && OldestWaiter?.IsOlderThan(wanted) is not true)
+        if (proposal.Command is LockStep.Take(var wanted) && OldestWaiter?.IsOlderThan(wanted) is not true)
             OldestWaiter = wanted;
         return false;
     }
@@ -195,22 +200,46 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Removes revisions from the history, without changing the key's revision. Waits for a lock, whose write may add a
-    /// value to the history (rule R135).
+    /// Replaces the history with a shorter one, without changing the key's revision. Waits for a lock, whose write may
+    /// add a value to the history (rule R135).
     /// </summary>
-    private (WriteResult Result, Entry? After) Trim(LockStep.Trim trim)
+    private (WriteResult Result, Entry? After) Trim(EntryHistory? history)
     {
         if (Entry.Lock is not null) return (Waits, null);
-        var history = trim.Purges ? HistoryRules.Purged(Entry) : HistoryRules.Trimmed(Entry, trim.Policy, trim.Now);
         return (Unaltered, ReferenceEquals(history, Entry.History) ? null : Entry with { History = history });
+    }
+
+    /// <summary>Answers with the change's result if the entry has its id, and otherwise with a fence report.</summary>
+    private WriteResult LookUp(OutcomeLookup lookup) =>
+        Entry.Find(lookup.Id) is { } found && found.IsOf(lookup.Id, lookup.Fingerprint)
+            ? found.Result ?? Forgotten
+            : OutsideFence;
+
+    /// <summary>Replaces an expired value with a tombstone that keeps the expiry (rules R25 and R26).</summary>
+    private (WriteResult Result, Entry? After) Expire(Proposal proposal, ValueExpiry expiry)
+    {
+        // An earlier accept of this proposer may have been chosen, although its round was lost (rule R16).
+        if (Entry.Find(expiry.Id) is { } own) return (own.Result!, null);
+        if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
+        if (Entry.Lock is not null) return (Waits, null);
+
+        // The expiry may come from a row that was never chosen, or from a lease that was renewed since. Only the very
+        // time that was found overdue proves that this value has expired.
+        if (Entry.IsTombstone || Entry.ExpiresAt != expiry.Overdue.Milliseconds)
+            return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+        var applied = new AppliedChange(expiry.Id, Entry.Revision + 1, false, 0, null, expiry.LastSentBy.Milliseconds);
+        var tombstone = new WrittenValue(null, expiry.Overdue.Milliseconds, expiry.HistoryLoss);
+        return (applied.Result!, Next(Entry, applied, tombstone, 0, expiry.Policy));
     }
 
     /// <summary>
     /// Decides one change, and returns its result with the new entry, if any. The guards are in order: a change is
     /// judged by its condition only once it is certain that no attempt of it was applied.
     /// </summary>
-    private (WriteResult Result, Entry? After) Decide(Proposal proposal, Change change)
+    private (WriteResult Result, Entry? After) Decide(Proposal proposal, ChangeAttempt attempt)
     {
+        var change = attempt.Change;
+
         // A retry gets the result of its first attempt, whatever has happened to the key since (rule R16). The result
         // is forgotten only if the entry had no room for the value that it returned.
         var found = Entry.Find(change.Id);
@@ -220,103 +249,101 @@ public sealed class Batch
         // may have been applied, so applying it now could do it twice (rule R16).
         if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
 
-        // Outside the fence, the sender may already have declared this dispatch not applied, and sent another (rule
-        // R68). An outcome lookup never gets past this point: the report is its answer.
-        if (change.Fence?.Admits(Counter, Entry.Epoch) is false)
-            return (new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult(), null);
+        // Outside the fence, the sender may have declared this dispatch not applied, and sent another (rule R68).
+        if (attempt.Fence?.Admits(Counter, Entry.Epoch) is false) return (OutsideFence, null);
 
         // The id belongs to a different request. Applying both would leave a retry with two results to choose from.
         if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
 
         // A busy key soon drops an id from its entry, but this node may still remember the result (rule R125).
-        if (Dropped(change) is { } earlier) return (earlier, null);
+        if (Dropped(attempt) is { } earlier) return (earlier, null);
 
         // The lock may stand for a committed write that the entry does not show yet. So even a change whose condition
         // fails must wait (rule R95), and it waits at the owner, where the release arrives (rule R110).
-        if (Entry.Lock is not null) return (change.BypassesOwner ? AskOwner : Waits, null);
+        if (Entry.Lock is not null) return (attempt.BypassesOwner ? AskOwner : Waits, null);
 
         // The key has seen a retry or a clear that the change's version of the log lacks. This could be the delayed
         // first attempt of that retry, so it must be looked up again (rules R105 and R106).
-        if (change.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
+        if (attempt.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
 
         // The time may have stepped while the retry waited here, so its node has to check its date again (rule R148).
         if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);
 
         // The entry has lost ids that are newer than this retry's first attempt, so a missing id proves nothing.
         // Without other proof, applying the retry could apply the change twice (rules R60 and R108).
-        if (change.MayBeDroppedBy(Entry) && !IsRuledOut(change)) return (Forgotten, null);
+        if (attempt.MayBeDroppedBy(Entry) && !IsRuledOut(attempt)) return (Forgotten, null);
 
         // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
         // A failure on an overdue value is marked, because the batch may end with another entry (rule R25).
         if (!change.Condition.Holds(Entry))
             return (
-                new WriteResult.ConditionFailed(Entry.RevisionOfValue) { IsOverdue = change.FindsOverdue(Entry) },
+                new WriteResult.ConditionFailed(Entry.RevisionOfValue) { IsOverdue = attempt.FindsOverdue(Entry) },
                 null);
 
-        // The expiry may come from a row that was never chosen, or from a lease that was renewed since. Only the very
-        // time that was found overdue proves that this value has expired (rule R25).
-        if (change.IsExpiry && Entry.ExpiresAt != change.Expiry.Milliseconds)
-            return (new WriteResult.ConditionFailed(Entry.Revision), null);
-
         // Building on an expired value would bring it back. The caller deletes it and proposes again (rule R19).
-        if (change.BuildsOnOverdueValue(Entry))
+        if (attempt.BuildsOnOverdueValue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
         var update = ChangeRules.Apply(change, Entry);
-        return update.Refusal is { } refusal ? (refusal, null) : Write(change, update);
+        return update.Refusal is { } refusal ? (refusal, null) : Write(attempt, update);
     }
 
     /// <summary>
     /// Finds the result of an earlier attempt whose id has left the entry, before or during this batch (rule R125).
     /// Null if none is found, which does not prove that there was none.
     /// </summary>
-    private WriteResult? Dropped(Change change)
+    private WriteResult? Dropped(ChangeAttempt attempt)
     {
+        var change = attempt.Change;
         if (!change.Id.IsFromClient) return null;
         return Entry.Since > _start.Since && _start.Find(change.Id) is { } lately && change.IsRequestOf(lately)
             ? lately.Result ?? Forgotten
-            : DroppedIds?.Find(Key, change, _start);
+            : DroppedIds?.Find(Key, attempt, _start);
     }
 
     /// <summary>
     /// Whether no other attempt was applied, although the ids of the entry do not reach back far enough (rule R108).
     /// A busy key moves on while the replicas are asked, so the revisions since then are looked up here.
     /// </summary>
-    private bool IsRuledOut(Change change)
+    private bool IsRuledOut(ChangeAttempt attempt)
     {
+        var change = attempt.Change;
+
         // An applied attempt would have replaced this revision, and no revision is current twice.
         if (change.Condition.Kind == ConditionKind.Revision && change.Condition.Holds(Entry)) return true;
 
         // The replicas have not been asked yet, or a clear may have removed the id without a trace.
-        if (change.AbsentUpTo == 0 || change.MayBeCleared(Entry)) return false;
+        if (attempt.AbsentUpTo == 0 || attempt.MayBeCleared(Entry)) return false;
 
         // The checks below cover the revisions before this batch. They miss an id that the batch itself has dropped.
         if (Entry.Since > _start.Revision || _start.Find(change.Id) is not null) return false;
 
         // Every revision above those that were searched must be covered: by the entry, or by this node's dropped ids.
-        if (_start.Since <= change.AbsentUpTo) return true;
+        if (_start.Since <= attempt.AbsentUpTo) return true;
         var query = new IdQuery(Key, change.Id, change.Fingerprint, change.FirstSentAfter, _start.Horizon);
-        return DroppedIds?.Recall(query, change.AbsentUpTo) is (null, var horizon)
-            && horizon.Revision <= change.AbsentUpTo;
+        return DroppedIds?.Recall(query, attempt.AbsentUpTo) is (null, var horizon)
+            && horizon.Revision <= attempt.AbsentUpTo;
     }
 
-    private (WriteResult Result, Entry? After) Write(Change change, Update update)
+    private (WriteResult Result, Entry? After) Write(ChangeAttempt attempt, Update update)
     {
-        var saved = HistoryRules.Restored(Entry, change);
+        var change = attempt.Change;
+        var saved = HistoryRules.Restored(Entry, change.Options.SavedHistory.Span, attempt.Policy);
         // A deleted key is restored only for its history.
-        if (saved is null && update.Value is null && !change.SavedHistory.IsEmpty)
+        if (saved is null && update.Value is null && !change.Options.SavedHistory.IsEmpty)
             return (new WriteResult.ConditionFailed(null), null);
         var revision = Entry.Revision + 1;
 
         // The sender searches for this id only back to the mark of its fence, and would miss an earlier time (R68).
-        var time = Math.Max(change.LastSentBy.Milliseconds, change.Fence?.Mark.Milliseconds ?? 0);
+        var time = Math.Max(attempt.LastSentBy.Milliseconds, attempt.Fence?.Mark.Milliseconds ?? 0);
         var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
             ReturnedValue = update.Returned is not null,
             Value = update.Returned,
         };
-        var written = new WrittenValue(update.Value, update.Expiry.Milliseconds, change.HistoryLoss);
-        var after = Next(Entry, applied, written, change.NotedBy(), change.Policy);
-        if (saved is null) return (applied.Result!, change.IsRestore ? HistoryRules.WithUnknownPast(after) : after);
+        var written = new WrittenValue(update.Value, update.Expiry.Milliseconds, attempt.HistoryLoss);
+        var after = Next(Entry, applied, written, attempt.NotedBy(), attempt.Policy);
+        if (saved is null)
+            return (applied.Result!, change.Options.IsRestore ? HistoryRules.WithUnknownPast(after) : after);
         var room = EntryBytes - (after with { History = null }).Bytes;
         var restored = HistoryRules.Within(saved.RestoredAt(revision), saved.Rule.Count, room);
         return (applied.Result!, after with { History = restored });

@@ -7,12 +7,12 @@ public static class ChangeRules
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
     /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
-    public static bool BuildsOnOverdueValue(this Change change, Entry entry) =>
-        change.BuildsOnValue && change.FindsOverdue(entry);
+    public static bool BuildsOnOverdueValue(this ChangeAttempt attempt, Entry entry) =>
+        attempt.Change.BuildsOnValue && attempt.FindsOverdue(entry);
 
     /// <summary>Whether the value was overdue when the change was proposed. False without that time.</summary>
-    internal static bool FindsOverdue(this Change change, Entry entry) =>
-        !change.ProposedAt.IsNone && entry.IsOverdue(change.ProposedAt.Milliseconds);
+    internal static bool FindsOverdue(this ChangeAttempt attempt, Entry entry) =>
+        !attempt.ProposedAt.IsNone && entry.IsOverdue(attempt.ProposedAt.Milliseconds);
 
     /// <summary>
     /// Whether a change was refused because of an overdue value. If a later change of the same batch replaced that
@@ -27,7 +27,7 @@ public static class ChangeRules
         // A bound can hold for an absent key.
         _ when change.Condition.IsBound && change.Operation.NeedsKey && entry.IsTombstone =>
             Update.Refuse(new WriteResult.ConditionFailed(null)),
-        ChangeKind.Write => new(change.Value, change.Expiry), // the tombstone of an expiry keeps it (rule R26)
+        ChangeKind.Write => new(change.Value, change.Expiry),
         ChangeKind.Increment => Increment(change, entry),
         ChangeKind.Touch => new(entry.Value, change.Expiry, Number: change.Expiry.Milliseconds),
         ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new WriteResult.ConditionFailed(null)),

@@ -83,8 +83,9 @@ public sealed class DroppedIds
     /// </summary>
     /// <param name="chosen">The entry of the key, which lacks the id.</param>
     /// <returns>The result of the earlier attempt; null if none is found.</returns>
-    internal WriteResult? Find(Key key, Change change, Entry chosen)
+    internal WriteResult? Find(Key key, ChangeAttempt attempt, Entry chosen)
     {
+        var change = attempt.Change;
         if (!change.Id.IsFromClient || chosen.SinceTime == 0) return null;
         lock (_blocks)
             for (var block = _blocks.Count - 1; block >= 0; block--)
@@ -95,7 +96,7 @@ public sealed class DroppedIds
 
         // A quiet store keeps its ids for days, and a program may use the same ones again in its next run.
         bool IsReused(AppliedChange found) =>
-            !change.IsRetry && change.LastSentBy.Milliseconds - found.SentBy > RetryNote.Window;
+            !change.IsRetry && attempt.LastSentBy.Milliseconds - found.SentBy > RetryNote.Window;
     }
 
     /// <summary>

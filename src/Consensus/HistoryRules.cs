@@ -37,9 +37,9 @@ internal static class HistoryRules
     /// revisions already, or no policy covers it. Also null if the saved revisions are above the key's, because a file
     /// must not dictate revisions.
     /// </summary>
-    public static EntryHistory? Restored(Entry entry, Change change) =>
-        !change.SavedHistory.IsEmpty && !entry.HasPast && RuleOf(entry, change.Policy) is { Keeps: true } rule
-        && EntryHistory.FromBackup(change.SavedHistory.Span) is var saved && saved.Current.Revision <= entry.Revision
+    public static EntryHistory? Restored(Entry entry, ReadOnlySpan<byte> backup, HistoryRule? offered) =>
+        !backup.IsEmpty && !entry.HasPast && RuleOf(entry, offered) is { Keeps: true } rule
+        && EntryHistory.FromBackup(backup) is var saved && saved.Current.Revision <= entry.Revision
             ? saved with { Rule = rule }
             : null;
 

@@ -1,10 +1,10 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// An operation on a key other than a client's change: taking or releasing a transaction lock, or trimming the history.
-/// Every step may be retried.
+/// A command that any node may send to the owner of a key, and may repeat: taking or releasing a transaction lock, or
+/// purging the history.
 /// </summary>
-public abstract record LockStep
+public abstract record LockStep : KeyCommand
 {
     private LockStep()
     {
@@ -34,14 +34,6 @@ public abstract record LockStep
         public bool CanWait { get; init; }
     }
 
-    /// <summary>Removes revisions from the history of the key (rules R134 and R135).</summary>
-    /// <param name="Purges">
-    /// Whether to remove all earlier revisions, and not only those that the policy no longer allows.
-    /// </param>
-    /// <param name="Now">The earliest time of the store, in Unix milliseconds.</param>
-    public sealed record Trim(bool Purges, long Now = 0) : LockStep
-    {
-        /// <summary>The policy to trim by; null in a purge, which is the only trim that is forwarded.</summary>
-        internal HistoryRule? Policy { get; init; }
-    }
+    /// <summary>Removes all earlier revisions from the history of the key (rule R135).</summary>
+    public sealed record Purge : LockStep;
 }

@@ -1,19 +1,26 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>One operation at a proposer: a change, a step of a transaction, or a read if it has neither.</summary>
+/// <summary>One operation at a proposer: a command, or a read if the command is null.</summary>
 /// <param name="deadline">
 /// Milliseconds on the clock of the proposer; the operation is not proposed after it.
 /// </param>
-public class Proposal(Change? change, long deadline)
+public class Proposal(KeyCommand? command, long deadline)
 {
     /// <summary>
     /// The value of <see cref="LowestRevision"/> before the last accept, in case all replicas refuse that.
     /// </summary>
     private long _before = long.MaxValue;
 
-    public Change? Change { get; } = change;
+    public KeyCommand? Command { get; } = command;
 
-    public LockStep? Step { get; init; }
+    /// <summary>The client's change that the command attempts; null for any other command.</summary>
+    public Change? Change => (Command as ChangeAttempt)?.Change;
+
+    /// <summary>Whether the command is a lock step or a trim. Those have fixed places in a batch (rule R96).</summary>
+    internal bool IsStep => Command is LockStep or HistoryTrim;
+
+    /// <summary>Whether the command is batched like a change: in the order of arrival, up to a limit.</summary>
+    internal bool CountsAsChange => Command is not null && !IsStep;
 
     /// <summary>The transaction lock that last blocked this operation; null if none has.</summary>
     internal KeyLock? WaitsFor { get; set; }
@@ -48,5 +55,5 @@ public class Proposal(Change? change, long deadline)
     /// </summary>
     internal WriteResult Abandon(string reason) => WasSent
         ? new WriteResult.Unknown(reason)
-        : new WriteResult.NotApplied(WaitsFor is null ? reason : OutcomeTable.LockedTooLong);
+        : WaitsFor is null ? new WriteResult.NotApplied(reason) : OutcomeTable.LockedTooLong;
 }

@@ -139,10 +139,10 @@ public sealed class Proposer(
     /// <summary>Queues an operation, and starts a round if the proposer is idle.</summary>
     public void Submit(Proposal proposal, long now)
     {
-        if (proposal.Step is not null) _steps++;
+        if (proposal.IsStep) _steps++;
 
         // A release is admitted even to a full queue, whose operations may all be waiting for it.
-        if (proposal.Step is LockStep.Release release) Withdraw(release.Execution);
+        if (proposal.Command is LockStep.Release release) Withdraw(release.Execution);
         else if (_queue.Count >= Limits.ProposerQueue)
         {
             const string Reason = "Too many operations are waiting for this key: send fewer at a time.";
@@ -151,7 +151,7 @@ public sealed class Proposer(
         }
 
         // Closing a fence takes a term above it, so that the lost dispatch can no longer be chosen (rule R69).
-        if (proposal.Change?.Fence is { IsClosing: true } fence) Observe(new(fence.Counter + 1, default, 0, 0));
+        if (proposal.Command is OutcomeLookup lookup) Observe(new(lookup.Fence.Counter + 1, default, 0, 0));
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
         if (_phase == Phase.Idle) Begin(now);
@@ -395,7 +395,7 @@ public sealed class Proposer(
         _accepting = new(key, _epoch, _ballot, entry)
         {
             Replaces = _isPrepared ? _adopted.Accepted : Ballot.None,
-            CanWait = _queue is { Count: 1, First.Value.Step: LockStep.Release { CanWait: true } },
+            CanWait = _queue is { Count: 1, First.Value.Command: LockStep.Release { CanWait: true } },
         };
         _isPrepared = false;
         _adopted.Clear();
@@ -531,18 +531,18 @@ public sealed class Proposer(
             Key = key,
             Clock = Clock,
         };
-        if (_steps > 0) AddReleases(next);
+        if (_steps > 0) AddAll(next, command => command is LockStep.Release);
         var released = next.Entry.Revision - start.Revision;
         var changes = released;
         foreach (var proposal in _queue)
         {
-            if (proposal.Step is not null) continue;
+            if (proposal.IsStep) continue;
 
             // More changes would drop ids of this very batch, and leave their outcome unknown after a lost round.
-            if (proposal.Change is not null && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
+            if (proposal.CountsAsChange && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
             if (!next.Add(proposal)) changes--;
         }
-        if (_steps > 0) AddTrims(next);
+        if (_steps > 0) AddAll(next, command => command is HistoryTrim or LockStep.Purge);
         // If a group has taken the room of waiting changes, the next lock waits for them: or they would never get any.
         var isCrowdedOut = released > 0 && changes > Math.Min(remembered, Limits.BatchChanges);
         if (_steps > 0 && !isCrowdedOut) AddLocks(next);
@@ -551,24 +551,17 @@ public sealed class Proposer(
         return next;
     }
 
-    private void AddReleases(Batch batch)
+    private void AddAll(Batch batch, Func<KeyCommand?, bool> isWanted)
     {
         foreach (var proposal in _queue)
-            if (proposal.Step is LockStep.Release)
-                batch.Add(proposal);
-    }
-
-    private void AddTrims(Batch batch)
-    {
-        foreach (var proposal in _queue)
-            if (proposal.Step is LockStep.Trim)
+            if (isWanted(proposal.Command))
                 batch.Add(proposal);
     }
 
     private void AddLocks(Batch batch)
     {
-        var takers = _queue.Where(proposal => proposal.Step is LockStep.Take);
-        if (_steps > 1) takers = takers.OrderBy(proposal => ((LockStep.Take)proposal.Step!).Lock.Rank);
+        var takers = _queue.Where(proposal => proposal.Command is LockStep.Take);
+        if (_steps > 1) takers = takers.OrderBy(proposal => ((LockStep.Take)proposal.Command!).Lock.Rank);
         foreach (var proposal in takers) batch.Add(proposal);
     }
 
@@ -586,14 +579,14 @@ public sealed class Proposer(
         _ => new WriteResult.ConditionFailed(null));
 
     private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result) =>
-        End(one => one.Step is LockStep.Take take && ends(one, take.Lock), result);
+        End(one => one.Command is LockStep.Take take && ends(one, take.Lock), result);
 
     /// <summary>
     /// Ends the changes that bypassed the key's owner, so that they are forwarded to it. A busy owner would take the
     /// key back every time before they finish (rule R110).
     /// </summary>
     private void YieldToOwner() => End(
-        one => one.Change is { BypassesOwner: true },
+        one => one.Command is ChangeAttempt { BypassesOwner: true },
         one => one.WasSent ? new WriteResult.Unknown("Another node took over the key meanwhile.") : Batch.AskOwner);
 
     private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)
@@ -621,7 +614,7 @@ public sealed class Proposer(
     {
         Invariant.Check(!proposal.IsDone, "an operation has one result");
         proposal.Done();
-        if (proposal.Step is not null) _steps--;
+        if (proposal.IsStep) _steps--;
         _effects.Enqueue(new Effect.Complete(proposal, result, entry));
     }
 

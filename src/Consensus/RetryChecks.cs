@@ -12,7 +12,7 @@ namespace OrleansKv.Consensus;
 /// retry's age. A search for any attempt must reach back this far.</item>
 /// <item><see cref="Fence.Mark"/>: the earliest time with which one dispatch to the key's owner can be recorded. The
 /// receiving node sets it. A search for that dispatch alone must reach back this far.</item>
-/// <item><see cref="Change.LastSentBy"/>: this attempt had been sent by then. The proposing node sets it.</item>
+/// <item><see cref="WriteCommand.LastSentBy"/>: the attempt had been sent by then. The proposing node sets it.</item>
 /// <item><see cref="AppliedChange.SentBy"/>: the time that the entry stores with the id, which is the later of
 /// LastSentBy and Mark.</item>
 /// <item><see cref="Entry.SinceTime"/>: the latest SentBy among the ids that the entry has dropped.</item>
@@ -30,8 +30,8 @@ public static class RetryChecks
         applied.IsOf(change.Id, change.Fingerprint);
 
     /// <summary>Whether another attempt of a retry may have been applied, although the entry lacks its id.</summary>
-    public static bool MayBeDroppedBy(this Change change, Entry entry) =>
-        change.MayBeBelow(entry.Horizon) || change.MayBeCleared(entry);
+    public static bool MayBeDroppedBy(this ChangeAttempt attempt, Entry entry) =>
+        attempt.Change.MayBeBelow(entry.Horizon) || attempt.MayBeCleared(entry);
 
     /// <summary>
     /// Whether an earlier attempt of a retry may be older than the ids that are known (rule R60). An erased entry
@@ -44,9 +44,9 @@ public static class RetryChecks
     /// <summary>
     /// Whether an earlier attempt of a retry may have been applied before the last clear (rule R106).
     /// </summary>
-    internal static bool MayBeCleared(this Change change, Entry entry) => change.IsRetry
+    internal static bool MayBeCleared(this ChangeAttempt attempt, Entry entry) => attempt.Change.IsRetry
         && entry.Epoch != ClearEpochs.OfSystemKeys
-        && change.FirstSentAfter.Milliseconds <= change.Log?.ClearedBy.Milliseconds;
+        && attempt.Change.FirstSentAfter.Milliseconds <= attempt.Log?.ClearedBy.Milliseconds;
 
     /// <summary>
     /// Whether this version of the retry log may lack a retry that was applied to the key (rules R105 and R106).
@@ -57,5 +57,5 @@ public static class RetryChecks
     /// <summary>
     /// The revision of the retry log that has this retry, for <see cref="Entry.LogRevision"/>; 0 if it is no retry.
     /// </summary>
-    internal static long NotedBy(this Change change) => change.IsRetry ? change.Log?.Revision ?? 0 : 0;
+    internal static long NotedBy(this ChangeAttempt attempt) => attempt.Change.IsRetry ? attempt.Log?.Revision ?? 0 : 0;
 }

@@ -74,7 +74,7 @@ internal sealed class RetryLog
         foreach (var retry in retries.Where(Lacks).OrderBy(one => one.FirstSentAfter.Milliseconds)
                      .DistinctBy(RetryNote.NameOf))
             if (notes.Count < RetryLogPage.LargestAppend
-                && count + notes.Count < (retry.IsBulk ? BulkCapacity : Capacity))
+                && count + notes.Count < (retry.Options.IsBulk ? BulkCapacity : Capacity))
                 notes.Add(RetryNote.Of(retry, latest));
         return notes;
     }

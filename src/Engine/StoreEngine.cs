@@ -91,8 +91,7 @@ public sealed class StoreEngine(
                 ? FindEarlierAsync(caller, key, change, refusal, cancellation)
                 : new(refusal);
         if (change.Id == default) change = change with { Id = ids.Next() };
-        if (caller.Rules.HasNodeLimits && change.Operation.Grows)
-            change = change with { MaxLength = Options.MaxValueBytes };
+        if (caller.Rules.HasNodeLimits && change.Operation.Grows) change = change.LimitedTo(Options.MaxValueBytes);
         return caller.Rules.HidesOverdue && change is { Kind: ChangeKind.Write, Condition.Kind: ConditionKind.Exists }
             ? ExpireAndApplyAsync(caller, key, change, cancellation)
             : ApplyAsync(caller, key, change, cancellation);

@@ -32,16 +32,18 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
             host.Proposers.Grains is null ? null : host.Proposers.Cache.Grains),
     };
 
-    public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node, ChangeTimeout);
+    public async Task<ControlFailure?> ReplaceDiskAsync(NodeId node) =>
+        FailureOf(await host.ChangeVotersAsync(new(Replace: NodeSet.Of(node)), ChangeTimeout));
 
-    public async Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
+    public async Task<ControlFailure?> ChangeNodesAsync(
+        IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
     {
         BeforeChange();
         var change = new VoterChange(NodeSet.Of(add), NodeSet.Of(remove), Replace: default);
-        return (await host.ChangeVotersAsync(change, ChangeTimeout)).Refusal;
+        return FailureOf(await host.ChangeVotersAsync(change, ChangeTimeout));
     }
 
-    public async Task<string?> CancelChangeAsync() => (await host.CancelChangeAsync(ChangeTimeout)).Refusal;
+    public async Task<ControlFailure?> CancelChangeAsync() => FailureOf(await host.CancelChangeAsync(ChangeTimeout));
 
     public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
 
@@ -60,4 +62,7 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
     }
 
     private sealed record MemoryReading(long Bytes, long At);
+
+    private static ControlFailure? FailureOf(VoterChangeResult result) =>
+        result.Refusal is { } reason ? new(reason, result.IsUndecided) : null;
 }

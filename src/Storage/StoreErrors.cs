@@ -5,14 +5,14 @@ namespace OrleansKv.Storage;
 /// </summary>
 internal static class StoreErrors
 {
-    private const string Lost =
-        "Treat this disk as lost: move the folder away, start with an empty one and run 'kv node replace' (in an "
-        + "embedded store, start once with ReplaceLostDisk).";
+    /// <summary>How the advice in a message about damage begins. Disks store this text: do not change it.</summary>
+    private const string AdviceMarker = " Treat this disk as lost";
 
-    /// <summary>
-    /// Removes the advice to replace the disk from a message, for a recovery in which no other disk is left.
-    /// </summary>
-    public static string? WithoutAdvice(string? loss) => loss?.Split(" Treat this disk as lost")[0];
+    private const string Advice = AdviceMarker + ": move the folder away, start with an empty one and run 'kv node "
+        + "replace' (in an embedded store, start once with ReplaceLostDisk).";
+
+    /// <summary>Recovers the <see cref="StoreException.Finding"/> of a loss, which disks store only as text.</summary>
+    public static string? FindingOfStored(string? loss) => loss?.Split(AdviceMarker)[0];
 
     public static StoreException Locked(string folder) => new(
         $"{folder} is in use by a running node: stop that node, or name another data folder.");
@@ -40,11 +40,11 @@ internal static class StoreErrors
         IsLasting = why is not IOException || File.Exists(folder),
     };
 
-    public static StoreException Damaged(string folder, string what, Exception? why = null) => new(
-        $"The store in {folder} is damaged ({OneLine(what)}). {Lost}", why)
+    public static StoreException Damaged(string folder, string what, Exception? why = null, bool isFileMissing = false)
     {
-        IsDamage = true,
-    };
+        var finding = $"The store in {folder} is damaged ({OneLine(what)}).";
+        return new(finding + Advice, why) { IsDamage = true, IsFileMissing = isFileMissing, Finding = finding };
+    }
 
     /// <summary>
     /// The error for damage that could not be recorded on disk, and so may go unnoticed after a restart.
@@ -133,8 +133,11 @@ internal static class StoreErrors
         var text when Has(text, "No such file") => Missing(folder, text, e, isOpen),
         var text when text.StartsWith("Corruption", StringComparison.Ordinal) => Damaged(folder, text, e),
         _ when IsDenied(e) => NotWritable(folder, e),
-        var text => new(
-            $"The disk under {folder} failed ({OneLine(text)}): check it and start the node again.", e),
+        var text => new($"The disk under {folder} failed ({OneLine(text)}): check it and start the node again.", e)
+        {
+            IsUnsupported = text.Contains("Invalid argument", StringComparison.OrdinalIgnoreCase)
+                || text.Contains("not supported", StringComparison.OrdinalIgnoreCase),
+        },
     };
 
     /// <summary>
@@ -147,7 +150,7 @@ internal static class StoreErrors
         // No data is lost if the file exists now, because the folder was put back, or was yet to be written.
         return parts.Any(File.Exists) || parts.Any(IsWriting)
             ? new($"{folder} was briefly missing ({OneLine(text)}): start the node again.", e)
-            : Damaged(folder, text, e);
+            : Damaged(folder, text, e, isFileMissing: true);
     }
 
     /// <summary>

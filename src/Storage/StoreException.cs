@@ -11,4 +11,13 @@ public sealed class StoreException(string message, Exception? inner = null) : IO
 
     /// <summary>Whether a restart alone will not help, because an operator must fix something first.</summary>
     public bool IsLasting { get; init; }
+
+    /// <summary>Whether the damage is a missing file, which the inner exception names.</summary>
+    internal bool IsFileMissing { get; init; }
+
+    /// <summary>Whether the file system does not support the operation, such as direct I/O.</summary>
+    internal bool IsUnsupported { get; init; }
+
+    /// <summary>The message without the advice to replace the disk, for a recovery from the last disk.</summary>
+    internal string Finding { get => field ?? Message; init; }
 }

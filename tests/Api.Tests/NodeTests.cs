@@ -39,7 +39,8 @@ public sealed class NodeTests : ApiTest
     [InlineData("add=D"), InlineData("replace=C"), InlineData("cancel")]
     public async Task A_change_of_nodes_that_may_still_take_effect_has_an_unknown_outcome(string query)
     {
-        Control.Refusal = "No majority answered in time. The change may still take effect: try again.";
+        Control.Refusal = "No majority answered in time.";
+        Control.IsUndecided = true;
         var answer = await Node.SendAsync("POST", $"/_/cluster?{query}");
         Assert.Equal(Control.Refusal, answer.IsProblem(504, "outcome-unknown"));
     }

@@ -37,7 +37,8 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeByResultsAsync(scripted);
         await using var strict = await ApiNode.StartAsync(_script, View, Clock, l => l.MaxRequestsPerSecond = 1);
         await ProvokeRefusalsAsync(strict);
-        Control.Refusal = "No majority answered in time. The change may still take effect: try again.";
+        Control.Refusal = "No majority answered in time.";
+        Control.IsUndecided = true;
         await PostAsync("/_/cluster?replace=C");
         View.Status = View.Status with { Ready = false };
         await GetAsync("/_/health/ready");

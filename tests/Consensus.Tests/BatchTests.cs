@@ -140,6 +140,31 @@ public sealed class BatchTests
         Assert.Equal(isOverdue, Assert.IsType<WriteResult.ConditionFailed>(batch.Items[0].Result).MetOverdue());
     }
 
+    /// <remarks>Rules R25 and R26.</remarks>
+    [Fact]
+    public void An_expiry_deletes_only_an_unlocked_value_with_exactly_that_expiry()
+    {
+        var leased = new Entry(1, 1, X, 100, 0, []);
+        var expired = Batch.Apply(leased, [Expiry("e", 100)]).Entry;
+        Assert.Equal((true, 2, 100), (expired.IsExpiry, expired.Revision, expired.ExpiresAt));
+        Assert.Equal(new WriteResult.ConditionFailed(1), Batch.Apply(leased, [Expiry("e", 99)]).Items[0].Result);
+        Assert.Equal(new WriteResult.ConditionFailed(null), Batch.Apply(expired, [Expiry("f", 100)]).Items[0].Result);
+        Assert.Empty(Batch.Apply(leased with { Lock = new(default, 1) }, [Expiry("e", 100)]).Items);
+    }
+
+    /// <remarks>Rule R16.</remarks>
+    [Fact]
+    public void An_expiry_that_is_proposed_again_gets_its_first_result_or_none()
+    {
+        var expiry = Expiry("e", 100);
+        var first = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [expiry]);
+        first.MarkSent();
+        Assert.Equal(new WriteResult.Committed(2, false), Batch.Apply(first.Entry, [expiry]).Items[0].Result);
+        Assert.Same(OutcomeTable.Forgotten, Batch.Apply(new Entry(1, 30, X, 100, 14, []), [expiry]).Items[0].Result);
+    }
+
+    private static Proposal Expiry(string id, long overdue) => new(new ValueExpiry(Notation.Id(id), new(overdue)), 0);
+
     private static Proposal Set(string id, Condition condition = default, uint print = 0) =>
         new(new Change(Notation.Id(id), X, condition, 0, print), 0);
 

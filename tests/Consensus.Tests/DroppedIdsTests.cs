@@ -35,24 +35,26 @@ public sealed class DroppedIdsTests
         Write(changes: 20_000, millisecondsEach: 0);
         foreach (var number in new[] { 1, 2, 4711, 19_000 })
         {
-            var change = Change.Increment(IdOf(0, number), 1);
+            var change = new ChangeAttempt(Change.Increment(IdOf(0, number), 1));
             Assert.Equal(
                 new WriteResult.Committed(number, number == 1, number), _dropped.Find(Keys[0], change, _entries[0]));
             Assert.Null(_dropped.Find(Keys[1], change, _entries[1]));
         }
-        Assert.Null(_dropped.Find(Keys[0], Change.Increment(IdOf(0, 99_999), 1), _entries[0]));
+        Assert.Null(_dropped.Find(Keys[0], new(Change.Increment(IdOf(0, 99_999), 1)), _entries[0]));
     }
 
     [Fact]
     public void An_id_may_be_used_again_after_a_clear_and_without_an_age_after_five_minutes()
     {
         Write(changes: 100, millisecondsEach: 0);
-        var (change, entry) = (Change.Increment(IdOf(0, 1), 1) with { LastSentBy = new(300_009) }, _entries[0]);
+        var entry = _entries[0];
+        var change = new ChangeAttempt(Change.Increment(IdOf(0, 1), 1)) { LastSentBy = new(300_009) };
         var later = change with { LastSentBy = new(300_010) };
         Assert.NotNull(_dropped.Find(Keys[0], change, entry));
         Assert.Null(_dropped.Find(Keys[0], change, entry with { Epoch = 2 }));
         Assert.Null(_dropped.Find(Keys[0], later, entry));
-        Assert.NotNull(_dropped.Find(Keys[0], later with { FirstSentAfter = new(299_000) }, entry));
+        var retry = later with { Change = later.Change with { FirstSentAfter = new(299_000) } };
+        Assert.NotNull(_dropped.Find(Keys[0], retry, entry));
     }
 
     [Fact]
@@ -78,7 +80,7 @@ public sealed class DroppedIdsTests
             var before = _entries[key];
             _entries[key] = Batch.Apply(before, Enumerable.Range((int)before.Revision + 1, random.Next(1, 17)).Select(
                 n => new Proposal(
-                    Change.Increment(IdOf(key, n), 1) with { LastSentBy = new(9 + (n * millisecondsEach)) }, 0))).Entry;
+                    Change.Increment(IdOf(key, n), 1) with { SentBy = 9 + (n * millisecondsEach) }, 0))).Entry;
             _dropped.Add(Keys[key], before, _entries[key]);
         }
     }

@@ -24,7 +24,7 @@ public sealed class HistoryTests
     [Fact]
     public void Changes_that_share_an_accept_are_all_kept_and_a_refused_one_is_not()
     {
-        var entry = Apply(New, Put("a"), Put("b") with { Condition = Condition.Absent }, Put(null), Put("c"), Put("d"));
+        var entry = Apply(New, Put("a"), Put("b", only: Condition.Absent), Put(null), Put("c"), Put("d"));
         Assert.Equal(["a", null, "c"], Past(entry));
     }
 
@@ -106,11 +106,12 @@ public sealed class HistoryTests
     public void A_restored_history_follows_the_policies_of_its_new_cluster_and_never_raises_a_revision()
     {
         var saved = Apply(Entry.Unwritten(1, 70), Put("a"), Put("b"), Put("c")).History!.ToBackup();
-        var restore = Put("c") with { IsRestore = true, SavedHistory = saved, Policy = new(1, Count: 1, Age: 0) };
-        var entry = Apply(Entry.Unwritten(1, 73), RoundTrip(restore) with { Policy = restore.Policy });
+        var change = Put("c").Change with { Options = new() { IsRestore = true, SavedHistory = saved } };
+        var restore = new ChangeAttempt(change) { Policy = new(1, Count: 1, Age: 0) };
+        var entry = Apply(Entry.Unwritten(1, 73), RoundTrip(change) with { Policy = restore.Policy });
         Assert.Equal(["b"], Past(entry));
         Assert.Equal((74, 74), (entry.Revision, entry.History!.Current.Revision));
-        var below = Apply(Entry.Unwritten(1, 72), RoundTrip(restore) with { Policy = restore.Policy });
+        var below = Apply(Entry.Unwritten(1, 72), RoundTrip(change) with { Policy = restore.Policy });
         Assert.Equal((73, false, HistoryCut.NoPolicy), (below.Revision, below.HasPast, below.History!.Cut));
         Assert.Null(Apply(New, restore with { Policy = null }).History);
     }
@@ -119,7 +120,7 @@ public sealed class HistoryTests
     [Fact]
     public void The_bytes_of_a_history_are_those_of_the_format()
     {
-        var other = Put("b", time: 8) with { Value = new("b"u8.ToArray(), "x/y") };
+        var other = PutValue(new("b"u8.ToArray(), "x/y"), time: 8);
         var history = Apply(New, Put("a", time: 7), other, Put(null, 9), Put("c", 10)).History!;
         Assert.Equal(
             "050A00" + "00" + "0000" + "040A" + "14" + "030107000161" + "0102080003782F790162" + "00030900",
@@ -129,7 +130,7 @@ public sealed class HistoryTests
     [Fact]
     public void Damaged_bytes_are_refused_or_can_be_read_to_the_end()
     {
-        var other = Put("b") with { Value = new("b"u8.ToArray(), "x/y") };
+        var other = PutValue(new("b"u8.ToArray(), "x/y"));
         var (whole, refused) = (Apply(New, Put("a"), other, Put(null), Put("c")).History!.ToBackup().ToArray(), 0);
         foreach (var (at, value) in whole.Index().SelectMany(_ => Enumerable.Range(0, 256), (one, n) => (one.Index, n)))
         {
@@ -160,14 +161,17 @@ public sealed class HistoryTests
         Assert.Throws<FormatException>(() => PolicyTable.Read(table.ToBytes().AsSpan(..^1)));
     }
 
-    private Change Put(string? text, long time = 1) =>
-        new(new(1, ++_ids), text is null ? null : Value.FromText(text), default) { Policy = Ten, SentBy = time };
+    private ChangeAttempt Put(string? text, long time = 1, Condition only = default) =>
+        PutValue(text is null ? null : Value.FromText(text), time, only);
 
-    private static Entry Apply(Entry start, params Change[] changes) =>
+    private ChangeAttempt PutValue(Value? value, long time = 1, Condition only = default) =>
+        new(new Change(new(1, ++_ids), value, only)) { Policy = Ten, LastSentBy = new(time) };
+
+    private static Entry Apply(Entry start, params ChangeAttempt[] changes) =>
         Batch.Apply(start, changes.Select(change => new Proposal(change, 0))).Entry;
 
     private static Entry Trim(Entry entry, long now) =>
-        Batch.Apply(entry, [new(null, 0) { Step = new LockStep.Trim(Purges: false, now) { Policy = Ten } }]).Entry;
+        Batch.Apply(entry, [new(new HistoryTrim(Ten, now), 0)]).Entry;
 
     private static List<string?> Past(Entry entry) => entry.History!.Past.From(_ => true).Wanted
         .ConvertAll(past => past.Value is { } value ? Encoding.UTF8.GetString(value.Bytes.Span) : null);
@@ -185,11 +189,11 @@ public sealed class HistoryTests
         return EntryCodec.Read(ref from);
     }
 
-    private static Change RoundTrip(Change change)
+    private static ChangeAttempt RoundTrip(Change change)
     {
         var to = new ByteWriter();
-        ChangeCodec.Write(to, change);
+        ChangeCodec.Write(to, new Dispatch(change));
         var from = new ByteReader(to.Written);
-        return ChangeCodec.Read(ref from);
+        return new(Assert.IsType<Dispatch>(ChangeCodec.Read(ref from)).Change);
     }
 }

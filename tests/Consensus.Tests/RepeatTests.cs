@@ -77,7 +77,8 @@ public sealed class RepeatTests
         Assert.Equal("01" + "05" + "00" + "04" + "02" + Time + "01" + "09010205" + Time, Hex(to));
 
         to = new ByteWriter();
-        ChangeCodec.Write(to, new Change(new(1, 2), null, default) { SentAfter = 1_700_000_000_000, Age = 9 });
+        var repeat = new Change(new(1, 2), null, default) { SentAfter = 1_700_000_000_000, Age = 9 };
+        ChangeCodec.Write(to, new Dispatch(repeat));
         Assert.Equal("0102" + "80" + Time + "0000" + "00" + "00000000" + "00" + "00" + "00", Hex(to));
     }
 

@@ -86,9 +86,9 @@ public sealed class RetryLogTests
                 log.After(RetryLogPage.Of(log.Head.Successor([.. notes], 1, Now), log.Version.Revision + 1), Now, Now);
         }
         var single = Retry(int.MaxValue);
-        var room = log.NotesFor([Retry(int.MaxValue - 1) with { IsBulk = true }, single], Now, Now);
+        var room = log.NotesFor([Retry(int.MaxValue - 1) with { Options = ChangeOptions.Bulk }, single], Now, Now);
         Assert.Equal((1_200_000, RetryNote.Of(single, Now)), (log.CountAt(Now), Assert.Single(room)));
-        Assert.Single(log.NotesFor([single with { IsBulk = true }], Now + 301_000, Now + 301_000));
+        Assert.Single(log.NotesFor([single with { Options = ChangeOptions.Bulk }], Now + 301_000, Now + 301_000));
     }
 
     [Fact]

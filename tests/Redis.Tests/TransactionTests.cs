@@ -103,8 +103,7 @@ public sealed class TransactionTests : RespTest
         Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
         _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
         Assert.Equal(":2", await client.AskAsync("DEL a b"));
-        _store.BeforeTransaction = _ =>
-            new WriteResult.NotApplied("Too many concurrent transactions on these keys: run fewer at a time.");
+        _store.BeforeTransaction = _ => new WriteResult.NotApplied("Reworded.") { Cause = Cause.Contended };
         Assert.Matches(@"^-TRYAGAIN .* \| :1$", await client.AskAsync("DEL c d", $"DEL c {keys[..1000]}"));
         Assert.Equal([("DEL", 3), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
 

@@ -2,8 +2,11 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>Encodes and decodes changes, for forwarding to the owner of the key.</summary>
-/// <remarks>The times that the proposing node adds to a change are not encoded.</remarks>
+/// <summary>Encodes and decodes the requests that a node forwards to the owner of a key.</summary>
+/// <remarks>
+/// An <see cref="OutcomeLookup"/> has the format of a delete whose fence is marked as closing. One number holds either
+/// the amount of an increment or the length limit of an append.
+/// </remarks>
 public static class ChangeCodec
 {
     /// <summary>A flag in the byte of the kind: the time of the first attempt follows.</summary>
@@ -22,32 +25,35 @@ public static class ChangeCodec
 
     private const int LongestTag = 128;
 
-    public static void Write(ByteWriter to, Change change)
+    public static void Write(ByteWriter to, IForwardable request)
     {
+        var change = request is OutcomeLookup lookup
+            ? Change.Delete(lookup.Id, revision: 0) with { Fingerprint = lookup.Fingerprint }
+            : ((Dispatch)request).Change;
+        var options = change.Options;
         to.Number(change.Id.High);
         to.Number(change.Id.Low);
-        var isRepeat = !change.FirstSentAfter.IsNone;
-        var fenced = change.Fence is null ? 0 : IsFenced | (change.IsBulk ? IsBulk : 0);
-        var history = change.ConcernsHistory ? ConcernsHistory : 0;
-        to.Byte((byte)((byte)change.Kind | (isRepeat ? IsRetry : 0) | fenced | history));
-        if (isRepeat) to.Number(change.FirstSentAfter.Milliseconds);
-        if (change.Fence is { } fence) Write(to, fence);
+        var fenced = request.Fence is null ? 0 : IsFenced | (options.IsBulk ? IsBulk : 0);
+        var history = options.ConcernsHistory ? ConcernsHistory : 0;
+        to.Byte((byte)((byte)change.Kind | (change.IsRetry ? IsRetry : 0) | fenced | history));
+        if (change.IsRetry) to.Number(change.FirstSentAfter.Milliseconds);
+        if (request.Fence is { } fence) Write(to, fence, isClosing: request is OutcomeLookup);
         to.Byte((byte)change.Condition.Kind);
         if (change.Condition.Tag is { } tag) to.Text(tag);
         else to.Number(change.Condition.Revision);
         to.Number(change.Expiry.Milliseconds);
         to.UInt32(change.Fingerprint);
-        to.Signed(change.By);
+        to.Signed(OperationTable.Find(change.Kind, hasValue: false) is { Grows: true } ? change.MaxLength : change.By);
         to.Number(change.TimeToLive.WholeMilliseconds());
         to.Flag(change.Value is not null);
         if (change.Value is { } value) to.Value(value);
-        if (!change.ConcernsHistory) return;
-        to.Flag(change.DropsHistory == HistoryCut.Taken);
-        to.Flag(change.IsRestore);
-        to.Bytes(change.SavedHistory.Span);
+        if (!options.ConcernsHistory) return;
+        to.Flag(options.DropsHistory);
+        to.Flag(options.IsRestore);
+        to.Bytes(options.SavedHistory.Span);
     }
 
-    public static Change Read(ref ByteReader from)
+    public static IForwardable Read(ref ByteReader from)
     {
         var id = new OperationId(from.UnsignedNumber(), from.UnsignedNumber());
         var first = from.Byte();
@@ -56,30 +62,38 @@ public static class ChangeCodec
         var operation = OperationTable.Find(kind, hasValue: false)
             ?? throw new CodecException($"Change kind {(byte)kind} is unknown.");
         var sentAfter = (first & IsRetry) != 0 ? from.Number() : 0;
-        var fence = (first & IsFenced) != 0 ? ReadFence(ref from) : null;
+        var fence = (first & IsFenced) != 0 ? new Fence(from.Number(), from.Number(), new(from.Number())) : null;
+        var isClosing = fence is not null && from.Flag();
         var condition = ReadCondition(ref from);
         var expires = from.Number();
         var fingerprint = from.UInt32();
-        var by = from.Signed();
+        var number = from.Signed();
         var ttl = from.Number();
         if (ttl > Limits.TimeToLive.TotalMilliseconds)
             throw new CodecException($"A time to live of {ttl} ms is too long.");
         var value = from.Flag() ? from.Value() : null;
         if (value is null && operation.Has(Takes.Value)) throw new CodecException($"'{operation.Name}' has no value.");
-        return new(id, value, condition)
+        var options = isBulk ? ChangeOptions.Bulk : ChangeOptions.None;
+        if (operation.Grows && number != 0) options = options with { MaxLength = number };
+        if ((first & ConcernsHistory) != 0)
+            options = options with
+            {
+                DropsHistory = from.Flag(),
+                IsRestore = from.Flag(),
+                SavedHistory = ReadSavedHistory(ref from),
+            };
+        if (isClosing) return new OutcomeLookup(id, fingerprint, fence!);
+        var change = new Change(id, value, condition)
         {
             Kind = kind,
-            By = by,
+            By = operation.Grows ? 0 : number,
             Fingerprint = fingerprint,
             Expiry = new(expires),
             TimeToLive = TimeSpan.FromMilliseconds(ttl),
             FirstSentAfter = new(sentAfter),
-            Fence = fence,
-            IsBulk = isBulk,
-            DropsHistory = (first & ConcernsHistory) != 0 && from.Flag() ? HistoryCut.Taken : HistoryCut.None,
-            IsRestore = (first & ConcernsHistory) != 0 && from.Flag(),
-            SavedHistory = (first & ConcernsHistory) != 0 ? ReadSavedHistory(ref from) : default,
+            Options = options,
         };
+        return new Dispatch(change, fence);
     }
 
     /// <summary>
@@ -93,16 +107,13 @@ public static class ChangeCodec
         return saved.ToArray();
     }
 
-    private static void Write(ByteWriter to, Fence fence)
+    private static void Write(ByteWriter to, Fence fence, bool isClosing)
     {
         to.Number(fence.Counter);
         to.Number(fence.Epoch);
         to.Number(fence.Mark.Milliseconds);
-        to.Flag(fence.IsClosing);
+        to.Flag(isClosing);
     }
-
-    private static Fence ReadFence(ref ByteReader from) =>
-        new(from.Number(), from.Number(), new(from.Number())) { IsClosing = from.Flag() };
 
     private static Condition ReadCondition(ref ByteReader from)
     {

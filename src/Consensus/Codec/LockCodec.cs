@@ -67,8 +67,8 @@ public static class LockCodec
             LockStep.Take => Kind.Take,
             LockStep.Release { CanWait: true } => Kind.ReleaseThatCanWait,
             LockStep.Release => Kind.Release,
-            LockStep.Trim { Purges: true } => Kind.Purge,
-            _ => throw new InvalidOperationException($"{step} is never forwarded."),
+            LockStep.Purge => Kind.Purge,
+            _ => throw new InvalidOperationException($"{step} has no format."),
         }));
         if (step is LockStep.Take take) Write(to, take.Lock);
         if (step is not LockStep.Release release) return;
@@ -83,7 +83,7 @@ public static class LockCodec
         Kind.Take => new LockStep.Take(ReadLock(ref from)),
         Kind.Release => ReadRelease(ref from),
         Kind.ReleaseThatCanWait => ReadRelease(ref from) with { CanWait = true },
-        Kind.Purge => new LockStep.Trim(Purges: true),
+        Kind.Purge => new LockStep.Purge(),
         var other => throw new CodecException($"Step {(byte)other} of a transaction is unknown."),
     };
 

@@ -31,5 +31,5 @@ public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWri
     /// included if it was committed for this revision. An undecided transaction counts as aborted.
     /// </summary>
     public Entry Resolve(Key key, Entry locked) =>
-        Batch.Apply(locked, [new Proposal(null, 0) { Step = ReleaseOf(locked.Lock!.Execution, key) }]).Entry;
+        Batch.Apply(locked, [new Proposal(ReleaseOf(locked.Lock!.Execution, key), 0)]).Entry;
 }

@@ -59,74 +59,8 @@ public sealed partial record Change
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
-    // Stage 1: the request. The engine sets these before the change reaches the replica.
-
-    /// <summary>
-    /// The most bytes that the value may have after an append; 0: <see cref="Limits.ValueBytes"/>. The limit is stored
-    /// in <see cref="By"/>, because that field carries it between nodes.
-    /// </summary>
-    internal long MaxLength { get => By; init => By = value; }
-
-    /// <summary>
-    /// Whether the change is one of many, as in an import, so that its key is unlikely to change again soon. The owner
-    /// then activates no grain for the key, and caches no new proposer.
-    /// </summary>
-    internal bool IsBulk { get; init; }
-
-    /// <summary>
-    /// Why the change discards the history of its key; none if it keeps the history (rule R135). The proposing node
-    /// also sets this, for a delete on full disks.
-    /// </summary>
-    internal HistoryCut DropsHistory { get; init; }
-
-    /// <summary>Whether the change restores a key from a backup (rule R138).</summary>
-    internal bool IsRestore { get; init; }
-
-    /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
-    internal ReadOnlyMemory<byte> SavedHistory { get; init; }
-
-    /// <summary>The target revision of a <see cref="RaiseTombstone"/> request; 0 in any other change.</summary>
-    internal long TombstoneFloor { get; private init; }
-
-    /// <summary>Whether the change is the delete of an expired value: see <see cref="Expire"/>.</summary>
-    internal bool IsExpiry { get; private init; }
-
-    // Stage 2: routing. The node that received the request sets these for each dispatch.
-
-    /// <summary>
-    /// Limits the ballots and the clear epoch under which the key's owner may apply this change, so that the sending
-    /// node can revoke it if no answer comes (rule R68); null: no limit.
-    /// </summary>
-    internal Fence? Fence { get; init; }
-
-    /// <summary>
-    /// Whether a node other than the key's owner proposes this change, to save a hop. If the key is contended, that
-    /// node forwards the change instead (rule R110).
-    /// </summary>
-    internal bool BypassesOwner { get; init; }
-
-    // Stage 3: proposing. The node that proposes the change sets these, and they are never forwarded.
-
-    /// <summary>
-    /// An upper bound for the time at which this attempt was sent, by the clocks of a majority. The entry records it
-    /// with the id, to judge later retries (rule R60). None: not recorded. <c>RetryChecks</c> in Consensus compares all
-    /// such times.
-    /// </summary>
-    internal UnixTime LastSentBy { get; init; }
-
-    /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
-    internal UnixTime ProposedAt { get; init; }
-
-    /// <summary>The history policy of the key (rule R131); null: not looked up, or the cluster never had one.</summary>
-    internal HistoryRule? Policy { get; init; }
-
-    /// <summary>The version of the retry log in which the change was looked up (rule R105); null: it was not.</summary>
-    internal LogVersion? Log { get; init; }
-
-    /// <summary>The revision up to which no attempt of this retry was applied (rule R108); 0: not known.</summary>
-    internal long AbsentUpTo { get; init; }
-
-    // The remaining members hold no state.
+    /// <summary>What the engine adds to the client's request. Clients cannot set these options.</summary>
+    internal ChangeOptions Options { get; init; } = ChangeOptions.None;
 
     /// <summary>
     /// Whether the change is treated as a retry, because another attempt of it may have been applied. Also true for a
@@ -135,16 +69,9 @@ public sealed partial record Change
     /// </summary>
     internal bool IsRetry => !FirstSentAfter.IsNone;
 
-    /// <summary>
-    /// Whether this request only asks for the outcome of a change: see <see cref="ToOutcomeLookup"/>.
-    /// </summary>
-    internal bool IsOutcomeLookup => Fence is { IsClosing: true };
-
     /// <summary>Why the key loses its history, if it does. A get-and-delete always discards the history.</summary>
-    internal HistoryCut HistoryLoss => Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : DropsHistory;
-
-    /// <summary>Whether the change drops or restores a history.</summary>
-    internal bool ConcernsHistory => DropsHistory != HistoryCut.None || IsRestore || !SavedHistory.IsEmpty;
+    internal HistoryCut HistoryLoss =>
+        Kind == ChangeKind.GetAndDelete || Options.DropsHistory ? HistoryCut.Taken : HistoryCut.None;
 
     /// <summary>
     /// The <see cref="FirstSentAfter"/> of a retry whose first attempt may have been sent at any time in the past.
@@ -177,28 +104,8 @@ public sealed partial record Change
     internal Change ExpiringFrom(UnixTime start) =>
         TimeToLive == TimeSpan.Zero ? this : this with { Expiry = start.Add(TimeToLive), TimeToLive = TimeSpan.Zero };
 
-    /// <summary>
-    /// Creates the request that asks what became of this change, and keeps it from being applied later (rule R69).
-    /// Between nodes the request is encoded as a delete, which its closing fence never admits.
-    /// </summary>
-    internal Change ToOutcomeLookup(Fence closing) =>
-        Delete(Id, revision: 0) with { Fingerprint = Fingerprint, Fence = closing };
-
-    /// <summary>
-    /// Creates the request that raises the revision of a tombstone to a floor, so that the key's next value gets a
-    /// higher one (rule R116). The request changes no value, and is never forwarded.
-    /// </summary>
-    internal static Change RaiseTombstone(OperationId id, long floor) =>
-        Delete(id, revision: 0) with { TombstoneFloor = floor, IsBulk = true };
-
-    /// <summary>
-    /// Creates the delete of an expired value, which applies only to a value with exactly this expiry (rule R25). The
-    /// tombstone keeps the expiry, by which a watcher distinguishes expiry from deletion. The request must never be
-    /// forwarded, because a peer would take it for a plain delete.
-    /// </summary>
-    /// <param name="overdue">An expiry that the clocks of a majority have passed.</param>
-    internal static Change Expire(OperationId id, UnixTime overdue) =>
-        Delete(id) with { Expiry = overdue, IsExpiry = true, IsBulk = true };
+    /// <summary>Returns the change with a limit, in bytes, for the length of the value that it makes longer.</summary>
+    internal Change LimitedTo(long maxLength) => this with { Options = Options with { MaxLength = maxLength } };
 
     /// <summary>Stores a value.</summary>
     public static Change Set(

@@ -108,10 +108,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// </summary>
     public bool Deletes { get; init; }
 
-    /// <summary>
-    /// Whether the operation makes the value longer. If so, <see cref="Change.By"/> carries the node's limit on its
-    /// length.
-    /// </summary>
+    /// <summary>Whether the operation makes the value longer, up to <see cref="Change.MaxLength"/>.</summary>
     public bool Grows { get; init; }
 
     /// <summary>

@@ -1,8 +1,8 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Reports that a forwarded change was not applied because of its <see cref="Fence"/>. It describes a chosen entry of
-/// the key that does not contain the change's id.
+/// Reports that a forwarded change was not applied because of its fence. It describes a chosen entry of the key
+/// that does not contain the change's id.
 /// </summary>
 /// <param name="Counter">The ballot counter of the term under which the entry is chosen.</param>
 /// <param name="Epoch">The clear epoch of the entry.</param>

@@ -8,12 +8,8 @@ namespace OrleansKv;
 /// </summary>
 internal static class OutcomeTable
 {
-    /// <summary>Why a transaction was not applied if it lost to other transactions until its deadline.</summary>
-    internal const string Contended = "Too many concurrent transactions on these keys: run fewer at a time.";
-
-    /// <summary>Why a change or a transaction was not applied if it waited for a lock until its deadline.</summary>
-    /// <remarks>Nodes recognize this text in each other's answers, so it must not change.</remarks>
-    internal const string LockedTooLong = "Transactions kept the key locked for too long.";
+    /// <summary>The result of a change or a transaction that waited for a lock until its deadline.</summary>
+    public static readonly NotApplied LockedTooLong = new(ReleasedTexts.LockedTooLong) { Cause = Cause.LockedTooLong };
 
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice =

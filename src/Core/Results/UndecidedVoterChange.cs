@@ -1,8 +1,8 @@
 namespace OrleansKv;
 
 /// <summary>
-/// The answer to a change of the voters whose outcome is unknown. Between nodes, only its last words tell it from a
-/// refusal. Release 0.8 sends the same words, so they must not change.
+/// The message for a change of the voters whose outcome is unknown. In a peer's reply, and in an HTTP response of
+/// release 0.8, only its last words distinguish it from a refusal, so they must not change.
 /// </summary>
 internal static class UndecidedVoterChange
 {

@@ -53,8 +53,8 @@ public abstract record WriteResult
     public sealed record NotApplied(string Reason) : WriteResult
     {
         /// <summary>
-        /// Set if a forwarded change was stopped by the ballot or epoch limit of its <see cref="Fence"/>. The sender
-        /// may then forward it again (rule R68).
+        /// Set if a forwarded change was stopped by the ballot or epoch limit of its fence. The sender may then
+        /// forward it again (rule R68).
         /// </summary>
         internal FenceReport? Fenced { get; init; }
 
@@ -84,18 +84,25 @@ public abstract record WriteResult
         /// later either.
         /// </summary>
         internal bool RetryFailedCondition { get; init; }
+
+        /// <summary>Whether this node forwarded the operation to the key's owner, and got no response.</summary>
+        internal bool IsOwnerSilent { get; init; }
     }
 }
 
-/// <summary>
-/// Why a change was not applied, for the cases that the proposing node handles itself. Never sent to others.
-/// </summary>
+/// <summary>Why a change was not applied, for the cases that a node acts on. The wire has no field for it.</summary>
 internal enum Cause
 {
     Other,
 
     /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
     Locked,
+
+    /// <summary>The change or transaction waited for a lock until its deadline.</summary>
+    LockedTooLong,
+
+    /// <summary>The transaction lost to other transactions until its deadline.</summary>
+    Contended,
 
     /// <summary>
     /// The node's copy of the retry log is too old to tell whether the change was already retried (rule R105).

@@ -41,7 +41,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <summary>The collection, parsed from the value on demand. Once it is modified, <c>_value</c> is null.</summary>
     private object? _collection;
     private bool _isRewritten;
-    private HistoryCut _dropsHistory;
+    private bool _dropsHistory;
 
     /// <summary>An estimate of the most memory that the edited value has taken so far.</summary>
     private long _peakBytes;
@@ -111,7 +111,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public void Take()
     {
         Delete();
-        _dropsHistory = HistoryCut.Taken;
+        _dropsHistory = true;
     }
 
     /// <summary>Adds to the key's integer value.</summary>
@@ -124,8 +124,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public WriteResult Append(Value end)
     {
         var asBytes = caller.Rules.IgnoresMediaTypes;
-        var append =
-            OperationTable.Append.NewChange(value: Seen(end)) with { MaxLength = engine.MaxValueBytes(caller) };
+        var append = OperationTable.Append.NewChange(value: Seen(end)).LimitedTo(engine.MaxValueBytes(caller));
         return Compute(append, Seen(String), joined => asBytes ? StringOf(joined.Bytes) : joined);
 
         Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;
@@ -165,16 +164,14 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     {
         if (Edits == 0) return (Change?)null;
         var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
+        var options = _dropsHistory ? new() { DropsHistory = true } : ChangeOptions.None;
         // Even a key that was created and deleted again gets a revision, or a WATCH would miss that it has existed.
-        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged) { DropsHistory = _dropsHistory };
+        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged) { Options = options };
         if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
         var (bytes, type) = Encoded;
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
-        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged)) with
-        {
-            DropsHistory = _dropsHistory,
-        };
+        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged)) with { Options = options };
     }
 
     /// <summary>Applies a change to this working copy, by the same rules as the store would.</summary>

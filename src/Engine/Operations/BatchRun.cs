@@ -42,7 +42,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         // The retry log keeps room for single requests, which bulk retries do not get.
         Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with
         {
-            IsBulk = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero),
+            Options = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero) ? ChangeOptions.Bulk : change.Options,
         };
     }
 

@@ -76,7 +76,8 @@ public static class Queues
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
-        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision) with { DropsHistory = HistoryCut.Taken };
+        var options = new ChangeOptions { DropsHistory = true };
+        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision) with { Options = options };
         var ended = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
         if (ended.Value is WriteResult.Unknown)
         {

@@ -43,9 +43,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         entry.Key, new(default, entry.IsDeleted ? null : entry.Value, Condition.Absent)
         {
             Expiry = new(entry.ExpiresAt),
-            IsRestore = true,
-            SavedHistory = entry.History,
-            IsBulk = true,
+            Options = new() { IsRestore = true, SavedHistory = entry.History, IsBulk = true },
         });
 
     private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)

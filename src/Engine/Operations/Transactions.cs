@@ -177,7 +177,7 @@ public static class Transactions
             if (change is null) return new(null, Read: keys[index].Found ?? (ReadResult)new ReadResult.Absent());
             if (change.Operation.NeedsKey && keys[index].Value is null)
                 return new(null, Written: new WriteResult.ConditionFailed(null));
-            if (change.Operation.Grows) change = change with { MaxLength = engine.MaxValueBytes(caller) };
+            if (change.Operation.Grows) change = change.LimitedTo(engine.MaxValueBytes(caller));
             return new(null, Written: keys.Apply(index, change));
         }
 

@@ -38,7 +38,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             if (HasReplaced(change, before) is { } replaced) return replaced;
 
             // Another voter may complete an earlier attempt, so a later refusal does not mean that nothing has begun.
-            if (UndecidedVoterChange.IsReportedBy(result.Refusal)) undecided = result;
+            if (result.IsUndecided) undecided = result;
             var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
             if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return undecided ?? result;
             await cluster.Clock.PauseAsync(RetryPause, stop);
@@ -57,19 +57,20 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (result.IsDone) return await ConfirmUnchangedAsync(mine);
         if (next is null) return result;
         var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, cluster.Self);
-        var problem = await InviteAsync(mine, next) ?? await DecideAsync(mine, next, isAlone);
+        if (await InviteAsync(mine, next) is { } absent) return result with { Refusal = absent, MayPass = true };
+        var (problem, isUndecided) = await DecideAsync(mine, next, isAlone);
         if (problem is null && !next.IsJoint)
             problem = "An earlier, unfinished change had to be canceled first: try again.";
-        return result with { Refusal = problem, MayPass = problem is not null };
+        return result with { Refusal = problem, MayPass = problem is not null, IsUndecided = isUndecided };
     }
 
     private async Task<VoterChangeResult> CancelAsync(ClusterConfiguration mine)
     {
         if (!mine.IsJoint) return await ConfirmUnchangedAsync(mine);
-        var problem = await DecideAsync(mine, mine.Cancel(), isAlone: false);
+        var (problem, isUndecided) = await DecideAsync(mine, mine.Cancel(), isAlone: false);
         if (problem is not null && mine.Finish().Equals(voters.Known))
             return new(mine.Target, Refusal: $"The change has just ended: the voters are {mine.Target}.");
-        return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null);
+        return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null, isUndecided);
     }
 
     /// <summary>
@@ -102,7 +103,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
         var lost = UndecidedVoterChange.Message($"{self} passed the request to {voter.Node}, which did not answer.");
-        return new(known.Target, false, lost, MayPass: true);
+        return new(known.Target, false, lost, MayPass: true, IsUndecided: true);
     }
 
     /// <summary>
@@ -157,15 +158,16 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             : $"{VoteCheck.Explain(node, absent, NodeSet.Of(cluster.Self), voters.Advice)}.";
     }
 
-    /// <returns>Null if the proposed configuration was chosen; otherwise a message for the operator.</returns>
-    private async Task<string?> DecideAsync(ClusterConfiguration mine, ClusterConfiguration next, bool isAlone)
+    /// <returns>A message for the operator, unless the configuration was chosen; and whether it still may be.</returns>
+    private async Task<(string? Problem, bool IsUndecided)> DecideAsync(
+        ClusterConfiguration mine, ClusterConfiguration next, bool isAlone)
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)
-            return $"An older version began this change, so {outdated} must be up and upgraded first.";
+            return ($"An older version began this change, so {outdated} must be up and upgraded first.", false);
         var chosen = await succession.DecideAsync(mine, next, isAlone);
-        if (next.Equals(chosen ?? voters.Known)) return null;
+        if (next.Equals(chosen ?? voters.Known)) return (null, false);
         return chosen is null || mine.Equals(chosen)
-            ? UndecidedVoterChange.Message($"No majority of {mine.Current} answered in time.")
-            : ChangedMeanwhile;
+            ? (UndecidedVoterChange.Message($"No majority of {mine.Current} answered in time."), true)
+            : (ChangedMeanwhile, false);
     }
 }

@@ -22,7 +22,7 @@ internal static class NonVoterRequests
         PeerRequest.Page { Snapshot: 0 } or PeerRequest.Heads { Seal: null } => true,
 
         // Clients' requests, which the voter decides by its own state. An empty disk asks for its own replacement.
-        PeerRequest.Forward or PeerRequest.ForwardStep { Step: null or LockStep.Trim { Purges: true } } => true,
+        PeerRequest.Forward or PeerRequest.ForwardStep { Step: null or LockStep.Purge } => true,
         PeerRequest.Next or PeerRequest.Message or PeerRequest.ChangeVoters => true,
         _ => false,
     };

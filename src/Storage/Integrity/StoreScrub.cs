@@ -118,16 +118,11 @@ public sealed class StoreScrub : IDisposable
         {
             return new(_folder, _path, small, readOnly: true);
         }
-        catch (StoreException e) when (!e.IsDamage && IsRefused(e))
+        catch (StoreException e) when (e.IsUnsupported)
         {
             return new(_folder, _path, small with { HasDirectReads = false }, readOnly: true);
         }
     }
-
-    /// <summary>Whether the error means that the file system does not support direct I/O.</summary>
-    private static bool IsRefused(StoreException e) =>
-        e.Message.Contains("Invalid argument", StringComparison.OrdinalIgnoreCase)
-        || e.Message.Contains("not supported", StringComparison.OrdinalIgnoreCase);
 
     private long TakeRegister()
     {
@@ -188,8 +183,7 @@ public sealed class StoreScrub : IDisposable
     /// store.
     /// </summary>
     private bool IsOfSnapshot(StoreException e) =>
-        e.Message.Contains("No such file", StringComparison.Ordinal)
-        && e.Message.Contains(_path, StringComparison.Ordinal);
+        e.IsFileMissing && e.InnerException!.Message.Contains(_path, StringComparison.Ordinal);
 
     private readonly record struct Tally(long Rows, ulong Sum);
 }

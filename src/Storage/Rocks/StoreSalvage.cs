@@ -33,7 +33,7 @@ public sealed class StoreSalvage : IDisposable
             _database = whole;
             return;
         }
-        Loss = StoreErrors.WithoutAdvice(loss);
+        Loss = loss;
         _database = Open(StoreOptions.Default with { IsSalvage = true });
         _meta = TryLoad(_database, out _) ?? _meta;
     }
@@ -134,12 +134,15 @@ public sealed class StoreSalvage : IDisposable
                 && StoreOpening.Inspect(_folder, StoreOptions.Default) is not null;
             database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });
             meta = TryLoad(database, out loss);
-            if (meta is not null && (loss = meta.State.Loss ?? StoreOpening.LossBeside(_folder, meta)) is null)
-                return database;
+            if (meta is not null)
+            {
+                loss = StoreErrors.FindingOfStored(meta.State.Loss ?? StoreOpening.LossBeside(_folder, meta));
+                if (loss is null) return database;
+            }
         }
         catch (StoreException e)
         {
-            loss = e.Message;
+            loss = e.Finding;
         }
         database?.Dispose();
         return null;
@@ -154,7 +157,7 @@ public sealed class StoreSalvage : IDisposable
         }
         catch (Exception e) when (e is StoreException or CodecException)
         {
-            why = e.Message;
+            why = (e as StoreException)?.Finding ?? e.Message;
             return null;
         }
     }

@@ -148,7 +148,7 @@ internal sealed class ApiCluster : IAsyncDisposable, IClusterControl
         if (!await Fault(context)) await next();
     }
 
-    Task<string?> IClusterControl.ReplaceDiskAsync(NodeId node) =>
+    Task<ControlFailure?> IClusterControl.ReplaceDiskAsync(NodeId node) =>
         throw new InvalidOperationException("No test asks for it.");
 
     string? IClusterControl.Verify(long bytesPerSecond)

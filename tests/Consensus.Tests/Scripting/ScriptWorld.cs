@@ -144,12 +144,14 @@ public sealed class ScriptWorld
     }
 
     /// <summary>fence=N makes it an attempt up to counter N, and closing=N the closing of such an attempt.</summary>
-    private static Change? Fenced(Command c, Change? change) => (c.Number("fence", 0), c.Number("closing", 0)) switch
+    private static KeyCommand? Fenced(Command c, Change? change)
     {
-        ( > 0 and var counter, _) => change! with { Fence = new(counter, 1, new(1)) },
-        (_, > 0 and var counter) => change! with { Fence = new(counter, 1, new(1)) { IsClosing = true } },
-        _ => change,
-    };
+        if (c.Number("fence", 0) is > 0 and var counter)
+            return new ChangeAttempt(change!) { Fence = new(counter, 1, new(1)) };
+        if (c.Number("closing", 0) is > 0 and var closed)
+            return new OutcomeLookup(change!.Id, change.Fingerprint, new(closed, 1, new(1)));
+        return change;
+    }
 
     private static Condition? If(string? text) => text switch
     {

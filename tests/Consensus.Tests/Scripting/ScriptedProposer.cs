@@ -30,9 +30,9 @@ public sealed class ScriptedProposer(string name, Key key, ITermSource terms)
 
     public void Answer(long round, NodeId from, Reply reply) => _replies[(round, from)] = reply;
 
-    public IEnumerable<string> Submit(string operation, Change? change, long deadline, long now)
+    public IEnumerable<string> Submit(string operation, KeyCommand? command, long deadline, long now)
     {
-        var proposal = new Proposal(change, deadline);
+        var proposal = new Proposal(command, deadline);
         _names.Add(proposal, operation);
         _proposer.Submit(proposal, now);
         return Effects();
@@ -68,7 +68,7 @@ public sealed class ScriptedProposer(string name, Key key, ITermSource terms)
     }
 
     private static string Outcome(Effect.Complete complete) =>
-        complete is { Proposal.Change: null, Result: WriteResult.Committed, Entry: { } entry }
+        complete is { Proposal.Command: null, Result: WriteResult.Committed, Entry: { } entry }
             ? $"reads {Notation.Text(entry with { Since = 0, Applied = [] })}"
             : Notation.Text(complete.Result);
 

@@ -112,7 +112,8 @@ public sealed class StoreCluster : IAsyncLifetime
     {
         public ClusterStatus Status => host.Status;
 
-        public Task<string?> ReplaceDiskAsync(NodeId node) => host.ReplaceAsync(node);
+        public async Task<ControlFailure?> ReplaceDiskAsync(NodeId node) =>
+            await host.ReplaceAsync(node) is { } refusal ? new(refusal) : null;
 
         public string? Verify(long bytesPerSecond) => host.Verify(bytesPerSecond);
     }

@@ -139,7 +139,7 @@ public sealed class VotersTests : IDisposable
         Assert.Equal(1, cluster.Disks["A"].State.Epoch);
         var change = OrleansKv.Change.Delete(new(1, 2));
         var written = Assert.IsType<PeerReply.Written>(
-            Ask(new PeerRequest.Forward(Key.From("k"), change, 1)));
+            Ask(new PeerRequest.Forward(Key.From("k"), new Dispatch(change), 1)));
         Assert.IsType<WriteResult.NotApplied>(written.Result);
         var shown = Assert.IsType<PeerReply.Shown>(
             Ask(new PeerRequest.Forward(Key.From("k"), null, 1)));

@@ -34,7 +34,7 @@ public sealed class ForgedNumberTests
         ["change number"] = new PeerRequest.Changes(Last, 10) { ConfigurationEpoch = 1 },
         ["deadline"] = new PeerRequest.Forward(Attacked, null, Last),
         ["expiry of a change"] = new PeerRequest.Forward(
-            Attacked, Change.Set(new(1, 2), Bench.Text("v"), expiresAt: Last), 1),
+            Attacked, new Dispatch(Change.Set(new(1, 2), Bench.Text("v"), expiresAt: Last)), 1),
     };
 
     [Theory, MemberData(nameof(Forged))]

@@ -108,20 +108,22 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         _cluster[at].Store.ChangeAsync(K, Increment(at), CancellationToken.None).AsTask().Soon();
 
     /// <summary>The grain keeps this one, and lets all later ones through.</summary>
-    private async Task<Change> FirstAttemptAsync()
+    private async Task<Dispatch> FirstAttemptAsync()
     {
         var first = await _grains.First.Task.Soon();
         _grains.Works = true;
-        return first.Change!;
+        var attempt = Assert.IsType<ChangeAttempt>(first.Command);
+        return new(attempt.Change, attempt.Fence);
     }
 
-    private Task<WriteResult> ProposeAtOwnerAsync(Change change) =>
+    private Task<WriteResult> ProposeAtOwnerAsync(Dispatch dispatch) =>
         new KeyOperations(_cluster["B"].Cluster, _direct)
-            .ChangeAsync(K, change, _cluster["B"].Cluster.Clock.Deadline).Soon();
+            .RunAsync(K, dispatch, _cluster["B"].Cluster.Clock.Deadline).Soon();
 
     private async Task OthersAsync(int count)
     {
-        var results = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => ProposeAtOwnerAsync(Increment("B"))));
+        var results = await Task.WhenAll(
+            Enumerable.Range(0, count).Select(_ => ProposeAtOwnerAsync(new(Increment("B")))));
         Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
     }
 }

@@ -133,10 +133,7 @@ public sealed class KeyOperationsTests : IDisposable
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {
-        public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
-            throw new NotSupportedException();
-
-        public Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) =>
+        public Task<Proposed> ProposeAsync(Key key, KeyCommand? command, Deadline deadline) =>
             Task.FromResult(answers.Dequeue());
     }
 }

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Hosting;
@@ -48,7 +49,7 @@ public sealed class NodeStoreTests
         if (isActive) b.Proposers.Cache.Attach(K, new Activation());
         grains.Answer.SetResult(Committed);
         for (var change = 0; change < 2; change++)
-            Assert.Equal(isActive, await ChangeAsync(a, Set(a) with { IsBulk = true }) == Committed);
+            Assert.Equal(isActive, await ChangeAsync(a, Set(a) with { Options = ChangeOptions.Bulk }) == Committed);
     }
 
     [Fact]
@@ -151,7 +152,8 @@ public sealed class NodeStoreTests
         var b = cluster["B"];
         var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
-        await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, Set(b), late), written.SetResult).Soon();
+        var put = new PeerRequest.Forward(K, new Dispatch(Set(b)), late);
+        await b.Operations.OwnerServer.AnswerAsync(put, written.SetResult).Soon();
         await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);

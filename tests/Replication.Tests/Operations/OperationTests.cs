@@ -29,10 +29,10 @@ public sealed class OperationTests : IDisposable
     public void It_is_forwarded_as_these_bytes(string name)
     {
         var (spelling, to) = (OperationCases.Named(name).Spelling, new ByteWriter());
-        ChangeCodec.Write(to, spelling.Change);
+        ChangeCodec.Write(to, new Dispatch(spelling.Change));
         Assert.Equal(spelling.Forwarded, Convert.ToHexString(to.Written));
         var from = new ByteReader(to.Written);
-        Assert.Equal(spelling.Change, ChangeCodec.Read(ref from));
+        Assert.Equal(new Dispatch(spelling.Change), ChangeCodec.Read(ref from));
     }
 
     [Theory]

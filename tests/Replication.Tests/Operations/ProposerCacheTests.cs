@@ -74,7 +74,8 @@ public sealed class ProposerCacheTests : IDisposable
     [Fact]
     public async Task A_bulk_change_leaves_no_entry()
     {
-        await _proposers.ProposeAsync(Key.From("k0"), _bench.Set("a") with { IsBulk = true }, Deadline).Soon();
+        var bulk = _bench.Set("a") with { Options = ChangeOptions.Bulk };
+        await _proposers.ProposeAsync(Key.From("k0"), bulk, Deadline).Soon();
         Assert.Empty(Kept(1));
     }
 
@@ -139,7 +140,8 @@ public sealed class ProposerCacheTests : IDisposable
     {
         var grains = new FakeGrains("A") { Works = true };
         _proposers.Attach(grains);
-        await _proposers.ProposeAsync(Key.From("bulk"), _bench.Set("a") with { IsBulk = true }, Deadline).Soon();
+        var bulk = _bench.Set("a") with { Options = ChangeOptions.Bulk };
+        await _proposers.ProposeAsync(Key.From("bulk"), bulk, Deadline).Soon();
         Assert.Equal(0, grains.Proposals);
         foreach (var (pause, total) in new[] { (0, 100), (200, 120), (5000, 220) })
         {
@@ -165,7 +167,8 @@ public sealed class ProposerCacheTests : IDisposable
             var execution = new SlotExecution(_bench.Cluster.Self, 0, revision);
             foreach (var step in new LockStep[]
                 { new LockStep.Take(new(execution, 1)), new LockStep.Release(execution, null) })
-                Assert.IsType<WriteResult.Committed>((await _proposers.StepAsync(key, step, Deadline).Soon()).Result);
+                Assert.IsType<WriteResult.Committed>(
+                    (await _proposers.ProposeAsync(key, step, Deadline).Soon()).Result);
             return grains.Proposals;
         }
     }

@@ -16,7 +16,7 @@ public sealed class StarvedTransactionTests
         var queue = new TransactionQueue(bench.Cluster, ExecuteAsync, () => new WriteResult.NotApplied("contended"));
         var plan = new TransactionPlan([Key.From("k")], new HashSet<int>(), (_, _) => new(TransactionDecision.None));
 
-        var result = await queue.RunAsync(new(plan, plan.Identity, new(bench.Cluster.Clock.Now + Allowed))).Soon();
+        var result = await queue.RunAsync(new(plan, new(plan.Identity), new(bench.Cluster.Clock.Now + Allowed))).Soon();
         Assert.Equal(new WriteResult.NotApplied(reason), result);
 
         // The first execution is aborted, and the second runs out of time.

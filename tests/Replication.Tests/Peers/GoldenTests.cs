@@ -55,6 +55,14 @@ public sealed class GoldenTests
             Forward(Change.Touch(Id, Time)),
             Forwarded + "0102" + "02" + "0100" + TimeHex + "00000000" + "00" + "00" + "00"
         },
+        {
+            Forward(new Change(Id, Some, default) { Kind = ChangeKind.Append }.LimitedTo(300)),
+            Forwarded + "0102" + "04" + "0000" + "00" + "00000000" + "D804" + "00" + "01" + ValueHex
+        },
+        {
+            Forward(new(Id, Some, default) { Kind = ChangeKind.Append, By = 300 }),
+            Forwarded + "0102" + "04" + "0000" + "00" + "00000000" + "D804" + "00" + "01" + ValueHex
+        },
         { Forward(null), "07" + KeyHex + TimeHex },
         { new PeerRequest.News(C, Status), "08" + "03" + StatusHex },
         { PeerRequest.AskCopyPoint.Instance, "09" },
@@ -83,12 +91,12 @@ public sealed class GoldenTests
         { new PeerRequest.Ballots([Name, Z]), "17" + "02" + KeyHex + "017A" },
         { new PeerRequest.Next(new(new("", null), false, true)), "18" + "00" + "00" + "0001" },
         {
-            Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)), IsBulk = true }),
+            Forward(Change.Delete(Id) with { Options = ChangeOptions.Bulk }, new(300, 3, new(Time))),
             Forwarded + "0102" + "60" + "AC0203" + TimeHex + "00" + "0100" + "00" + "00000000" + "00" + "00" + "00"
         },
         {
-            Forward(Change.Delete(Id) with { Fence = new(300, 3, new(Time)) { IsClosing = true } }),
-            Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0100" + "00" + "00000000" + "00" + "00" + "00"
+            new PeerRequest.Forward(Name, new OutcomeLookup(Id, 0xdeadbeef, new(300, 3, new(Time))), Time),
+            Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0300" + "00" + "EFBEADDE" + "00" + "00" + "00"
         },
         { new PeerRequest.ForwardStep(Name, null, Time), "32" + KeyHex + "00" + TimeHex },
         {
@@ -305,7 +313,37 @@ public sealed class GoldenTests
         Assert.Empty(kinds.SelectMany(kind => kind.GetNestedTypes()).Where(type => !type.IsAbstract).Except(pinned));
     }
 
-    private static PeerRequest.Forward Forward(Change? change) => new(Name, change, Time);
+    [Fact]
+    public void Causes_that_travel_as_text_are_typed_when_read()
+    {
+        var locked = new WriteResult.NotApplied("Transactions kept the key locked for too long.");
+        var written = Assert.IsType<PeerReply.Written>(Received(new PeerReply.Written(locked)));
+        Assert.Equal(Cause.LockedTooLong, Assert.IsType<WriteResult.NotApplied>(written.Result).Cause);
+        Assert.True(IsUndecided("No majority. The change may still take effect: try again."));
+        Assert.False(IsUndecided("D is not running."));
+
+        static bool IsUndecided(string refusal) => Received(new PeerReply.VotersChanged(new(default, false, refusal)))
+            is PeerReply.VotersChanged { Result.IsUndecided: true };
+
+        static PeerReply Received(PeerReply reply)
+        {
+            var from = new ByteReader(Convert.FromHexString(Written(to => PeerReplyCodec.Write(to, reply))));
+            return PeerReplyCodec.Read(ref from);
+        }
+    }
+
+    [Fact]
+    public void Any_change_with_a_closing_fence_is_read_as_an_outcome_lookup()
+    {
+        var from = new ByteReader(Convert.FromHexString(
+            Forwarded + "0102" + "40" + "AC0203" + TimeHex + "01" + "0100" + "00" + "00000000" + "00" + "00" + "00"));
+        var read = Assert.IsType<PeerRequest.Forward>(PeerRequestCodec.Read(ref from, 0));
+        from.ExpectEnd();
+        Assert.Equal(new OutcomeLookup(Id, 0, new(300, 3, new(Time))), read.Request);
+    }
+
+    private static PeerRequest.Forward Forward(Change? change, Fence? fence = null) =>
+        new(Name, change is null ? null : new Dispatch(change, fence), Time);
 
     private static string Written(Action<ByteWriter> write)
     {

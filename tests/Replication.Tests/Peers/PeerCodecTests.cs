@@ -43,12 +43,15 @@ public sealed class PeerCodecTests
             new PeerRequest.Forward(Key.From("k"), null, 1_800_000_000_000),
             new PeerRequest.Forward(Key.From("k"), null, 5) { Trace = Parent },
             new PeerRequest.Protocol(new Request.Prepare(Key.From("k"), 2, Some)) { Trace = Parent },
-            new PeerRequest.Forward(Key.From("k"), Change.Delete(new(1, 2), 7), 5),
+            new PeerRequest.Forward(Key.From("k"), new Dispatch(Change.Delete(new(1, 2), 7)), 5),
             new PeerRequest.Forward(
-                Key.From("k"), Change.Increment(new(1, 2), -3, Condition.Exists, 99) with { Fingerprint = 4 },
+                Key.From("k"),
+                new Dispatch(Change.Increment(new(1, 2), -3, Condition.Exists, 99) with { Fingerprint = 4 }),
                 5),
             new PeerRequest.Forward(
-                Key.From("k"), Change.Set(new(1, 2), new(new byte[] { 1 }, "text/x"), Condition.Absent), 5),
+                Key.From("k"),
+                new Dispatch(Change.Set(new(1, 2), new(new byte[] { 1 }, "text/x"), Condition.Absent)),
+                5),
         ];
         foreach (var request in requests)
         {

@@ -11,9 +11,9 @@ internal static class FencedEpoch
     /// <returns>Null when the change is applied at most once.</returns>
     public static string? Check(int seed)
     {
-        var attempt = BusyKey.Put(seed) with { Fence = new(Counter: 100, Epoch: 2, Mark: new(1)) };
+        var attempt = new ChangeAttempt(BusyKey.Put(seed)) { Fence = new(Counter: 100, Epoch: 2, Mark: new(1)) };
         var first = Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]);
-        var lookup = attempt with { Fence = attempt.Fence with { IsClosing = true } };
+        var lookup = new OutcomeLookup(attempt.Change.Id, 0, attempt.Fence);
         var closed = Batch.Apply(Entry.Unwritten(2, first.Entry.Revision), [new(lookup, long.MaxValue)]);
         if (closed.Items[0].Result is not WriteResult.NotApplied { Fenced: { Epoch: 2 } report }
             || !report.Horizon.Covers(attempt.Fence.Mark))
@@ -31,7 +31,7 @@ internal static class SlowProposerClock
     /// <returns>Null when the entry shows that it may have dropped the change.</returns>
     public static string? Check(int seed)
     {
-        var attempt = BusyKey.Put(1) with { Fence = new(seed, 1, new(BusyKey.Time + 3_600_000)) };
+        var attempt = new ChangeAttempt(BusyKey.Put(1)) { Fence = new(seed, 1, new(BusyKey.Time + 3_600_000)) };
         var entry = BusyKey.After(Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]).Entry, 2, 16);
         if (entry is not { Revision: 17, Since: 1 }) return "the scenario has changed";
         return entry.Horizon.Covers(attempt.Fence.Mark) ? "a change that was applied counts as not applied" : null;
@@ -92,7 +92,7 @@ internal static class BusyKey
     public static readonly Key Key = Key.From("k");
 
     public static Change Put(int number) =>
-        Change.Set(new(1, (ulong)number), Attempt.ValueOf(number)) with { LastSentBy = new(Time + number) };
+        Change.Set(new(1, (ulong)number), Attempt.ValueOf(number)) with { SentBy = Time + number };
 
     public static Entry After(Entry start, int first, int count) => Batch.Apply(
         start, Enumerable.Range(first, count).Select(number => new Proposal(Put(number), long.MaxValue))).Entry;

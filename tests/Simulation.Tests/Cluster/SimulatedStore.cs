@@ -15,7 +15,8 @@ internal sealed class SimulatedStore(World world, Life life)
         var timed = change.BuildsOnValue ? change with { AsOf = life.WallClock } : change;
         Propose(key, timed, deadline, (result, entry) =>
         {
-            if (result is WriteResult.ConditionFailed && entry is not null && timed.BuildsOnOverdueValue(entry))
+            if (result is WriteResult.ConditionFailed && entry is not null
+                && new ChangeAttempt(timed).BuildsOnOverdueValue(entry))
                 Expire(key, entry, deadline, _ => Change(key, change, deadline, done));
             else if (result.MetOverdue()) Change(key, change, deadline, done);
             else done(result);

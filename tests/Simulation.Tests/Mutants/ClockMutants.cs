@@ -12,7 +12,7 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class ClockMutants
 {
     public static Edit IgnoresTheNote =>
-        new(typeof(RetryLogCopy), "LookUp", "> change.LastSentBy.Milliseconds", "< 0");
+        new(typeof(RetryLogCopy), "LookUp", "> attempt.LastSentBy.Milliseconds", "< 0");
 
     public static IEnumerable<Mutant> All =>
     [
@@ -33,7 +33,7 @@ internal static class ClockMutants
             new Edit(
                 typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry))",
                 """
-                if (change.BuildsOnOverdueValue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };
+                if (attempt.BuildsOnOverdueValue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };
                 if (!change.Condition.Holds(Entry))
                 """))
         {

@@ -19,7 +19,7 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("an attempt is applied above its fence", 300, new Edit(
-            typeof(Fence), "Admits", "&& counter <= Counter", ""))
+            typeof(Fence), "Admits", "counter <= Counter &&", ""))
         {
             Theme = "owners",
         },
@@ -55,7 +55,7 @@ internal static class FenceMutants
             Check = typeof(FencedEpoch).FullName!,
         },
         new("a change is recorded with the time of its proposer alone", 1, new Edit(
-            typeof(Batch), "Write", "change.Fence?.Mark.Milliseconds ?? 0", "0"))
+            typeof(Batch), "Write", "attempt.Fence?.Mark.Milliseconds ?? 0", "0"))
         {
             Check = typeof(SlowProposerClock).FullName!,
         },

@@ -24,7 +24,7 @@ internal static class GroupMutants
         Wrong("full groups pass the lock on ahead of waiting changes", "FullGroupsDoNotStarveAPut",
             new(typeof(Proposer), "NextBatch", "&& !isCrowdedOut", "")),
         Wrong("a repeat joins the group of its first attempt", "AGroupHasNoIdTwice",
-            new(typeof(TransactionGroup), "TryAdd", "member.Stamp.Id == next.Stamp.Id", "false")),
+            new(typeof(TransactionGroup), "TryAdd", "member.Stamp.Change.Id == next.Stamp.Change.Id", "false")),
         Wrong("the lock of a group counts one revision", "AClearReusesNoRevisionOfAGroup",
             new(typeof(Entry), "HighestRevision", "Lock.Span", "1")),
         Wrong("a backup leaves out the writes of a group that are not released", "ABackupHoldsAGroupWhole",

@@ -63,7 +63,7 @@ internal static class ModelMutants
         Seen("values expire early among transactions", "transaction-leases",
             new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 60_000")),
         Seen("a change builds on an overdue value", "overdue",
-            new Edit(typeof(Batch), "Decide", "change.BuildsOnOverdueValue(Entry)", "Entry.Revision < 0")),
+            new Edit(typeof(Batch), "Decide", "attempt.BuildsOnOverdueValue(Entry)", "Entry.Revision < 0")),
         Seen("an overdue value keeps a key from being created", "overdue", new Edit(
             typeof(KeyOperations), "ChangeAsync", "if (OverdueEntry(proposed)",
             "if (change.Condition.Kind == ConditionKind.Absent) return result; if (OverdueEntry(proposed)")),
@@ -72,8 +72,8 @@ internal static class ModelMutants
             "new(entry.Value, !change.Expiry.IsNone && entry.ExpiresAt > change.ExpiresAt ? new(entry.ExpiresAt)"
             + " : change.Expiry,")),
         Seen("a retry loses its time to live", "overdue", new Edit(
-            typeof(KeyOperations), "ChangeAsync", "Stamped(change, now)",
-            "Stamped(change.IsRetry ? change with { TimeToLive = default } : change, now)")),
+            typeof(KeyOperations), "ChangeAsync", "change.ExpiringFrom",
+            "(change.IsRetry ? change with { TimeToLive = default } : change).ExpiringFrom")),
         Seen("a forwarded change loses its time of expiry", "leases",
             new Edit(typeof(ChangeCodec), "Write", "change.Expiry.Milliseconds", "0")),
         Seen("a backup drops the expiry of a locked key", "transaction-leases", new Edit(

@@ -16,17 +16,20 @@ namespace OrleansKv.Simulation.Mutants;
 /// <summary>Wrong ways to treat a write that only an absent node has stored (rules R25, and R162 to R168).</summary>
 internal static class StrandedMutants
 {
-    private const string SameExpiry = "Entry.ExpiresAt != change.Expiry.Milliseconds";
+    private const string SameExpiry = "Entry.ExpiresAt != expiry.Overdue.Milliseconds";
 
     public static IEnumerable<Mutant> All =>
     [
         Wrong("an expiry deletes the revision of a local row", "AStrandedExpiryLeavesALaterPut",
-            new(typeof(KeyMaintenance), "ExpireAsync", "Change.Expire(cluster.Ids.Next(), overdue)",
-                "Change.Delete(cluster.Ids.Next(), overdue.Milliseconds)"),
+            new(typeof(KeyMaintenance), "ExpireAsync", "if (await cluster.WaitForClocksAsync", """
+                if (!overdue.IsNone)
+                    return await keys.ChangeAsync(key, Change.Delete(expiry.Id, overdue.Milliseconds), deadline);
+                if (await cluster.WaitForClocksAsync
+                """),
             new(typeof(Expirer), "ExpireAsync", "new(overdue.ExpiresAt)",
                 "new(((ReadResult.Found)overdue.ToLocalAnswer()).Revision)")),
         Wrong("an expiry deletes any value that expires", "AStrandedExpiryLeavesANewLease",
-            new Edit(typeof(Batch), "Decide", SameExpiry, "Entry.ExpiresAt == 0")),
+            new Edit(typeof(Batch), "Expire", SameExpiry, "Entry.ExpiresAt == 0")),
         Wrong("local sizes refuse a transaction", "OutdatedSizesRefuseNothing", new Edit(
             typeof(TransactionSizeCheck), "RefusalAsync", "await ConfirmAsync(plan, deadline)", "size.Refusal")),
         Wrong("a settled read is a plain read", "ASettledNewKeyNeverReturns",

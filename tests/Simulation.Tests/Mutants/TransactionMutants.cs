@@ -81,7 +81,7 @@ internal static class TransactionMutants
         Wrong("a release takes an accept of its own", "OneAcceptReleasesAndServes",
             new Edit(typeof(Proposer), "NextBatch", "var changes =", "if (next.IsAltered) return next; var changes =")),
         Wrong("waiting locks are served as they arrived", "OneAcceptReleasesAndServes",
-            new Edit(typeof(Proposer), "AddLocks", "((LockStep.Take)proposal.Step!).Lock.Rank", "0")),
+            new Edit(typeof(Proposer), "AddLocks", "((LockStep.Take)proposal.Command!).Lock.Rank", "0")),
         Wrong("a waiter stays at a proposer that has lost the key", "AWaiterIsHandedBack",
             new Edit(typeof(Proposer), "HandBack", "before != held", "before == held")),
         Wrong("a watch's snapshot ignores a lock", "ASnapshotHasACommittedWrite",
@@ -123,10 +123,11 @@ internal static class TransactionMutants
         Wrong("two reads are compared without a time limit", "EqualReadsProveAnInstant",
             new Edit(typeof(InstantRead), "IsOneInstant", "elapsed < grace / 2 &&", "")),
         Wrong("a repeat is not looked for under the locks", "ARepeatIsAppliedOnce",
-            new Edit(typeof(TransactionRules), "Earlier", "stamp.Fingerprint == 0", "stamp.Age == 0")),
+            new Edit(typeof(TransactionRules), "Earlier", "stamp.Change.Fingerprint == 0", "stamp.Change.Age == 0")),
         Wrong("a repeat is applied although its id may be gone", "ARepeatIsAppliedOnce",
             new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false"),
-            new Edit(typeof(EarlierCommits), "FindAsync", "stamp.Fingerprint != 0", "stamp.Fingerprint == 0")),
+            new Edit(typeof(EarlierCommits), "FindAsync",
+                "stamp.Change.Fingerprint != 0", "stamp.Change.Fingerprint == 0")),
     ];
 
     private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>

@@ -38,7 +38,7 @@ internal static class VoterChangeMutants
         In("used-disk", "a removed disk is added again as it is", new(
             typeof(Voters), "LoseVote", "_loss = reason;", "")),
         In("late-cancel", "a new disk is only asked whether it is empty", new(
-            typeof(VoterChanges), "BeginAsync", "await InviteAsync(mine, next) ??", "")),
+            typeof(VoterChanges), "BeginAsync", "await InviteAsync(mine, next)", "default(string)")),
     ];
 
     private static IEnumerable<Mutant> OfSeals =>

@@ -76,10 +76,10 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             }
             if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
-            if (TransactionRules.Earlier(plan, plan.Identity, entries) is { } earlier) return earlier;
+            if (TransactionRules.Earlier(plan, new(plan.Identity), entries) is { } earlier) return earlier;
             var now = new UnixTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
             var decision = await plan.Decide(TransactionRules.States(entries), now);
-            var writes = TransactionRules.Writes(plan, plan.Identity, entries, decision);
+            var writes = TransactionRules.Writes(plan, new(plan.Identity), entries, decision);
             if (LockCodec.WriteRecord(writes) is null) return TransactionPlan.TooMuchWritten;
             lock (_lock)
             {

@@ -15,25 +15,30 @@ public sealed class ScriptedControl : IClusterControl
 
     public string? Refusal { get; set; }
 
+    /// <summary>Whether a refused change of the voters may still take effect.</summary>
+    public bool IsUndecided { get; set; }
+
     public bool IsBroken { get; init; }
 
-    public Task<string?> ReplaceDiskAsync(NodeId node)
+    private ControlFailure? Failure => Refusal is null ? null : new(Refusal, IsUndecided);
+
+    public Task<ControlFailure?> ReplaceDiskAsync(NodeId node)
     {
         if (IsBroken) throw new InvalidOperationException("a bug");
         Replaced.Add(node);
-        return Task.FromResult(Refusal);
+        return Task.FromResult(Failure);
     }
 
-    public Task<string?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
+    public Task<ControlFailure?> ChangeNodesAsync(IReadOnlyCollection<NodeId> add, IReadOnlyCollection<NodeId> remove)
     {
         Changes.Add($"+{string.Join(',', add)} -{string.Join(',', remove)}");
-        return Task.FromResult(Refusal);
+        return Task.FromResult(Failure);
     }
 
-    public Task<string?> CancelChangeAsync()
+    public Task<ControlFailure?> CancelChangeAsync()
     {
         Changes.Add("cancel");
-        return Task.FromResult(Refusal);
+        return Task.FromResult(Failure);
     }
 
     public string? Verify(long bytesPerSecond)

@@ -19,7 +19,7 @@ public sealed partial record Change
     public long ExpiresAt { get => Expiry.Milliseconds; init => Expiry = new(value); }
 
     /// <summary>The time of the proposal in Unix milliseconds. The store sets it.</summary>
-    public long AsOf { get => ProposedAt.Milliseconds; init => ProposedAt = new(value); }
+    public long AsOf { get; init; }
 
     /// <summary><see cref="TimeToLive"/> in milliseconds.</summary>
     public long Ttl { get => TimeToLive.WholeMilliseconds(); init => TimeToLive = Durations.FromMilliseconds(value); }
@@ -31,7 +31,13 @@ public sealed partial record Change
     public long SentAfter { get => FirstSentAfter.Milliseconds; init => FirstSentAfter = new(value); }
 
     /// <summary>The time by which the change had been sent, in Unix milliseconds. Set by the store.</summary>
-    public long SentBy { get => LastSentBy.Milliseconds; init => LastSentBy = new(value); }
+    public long SentBy { get; init; }
+
+    /// <summary>
+    /// The length limit of an append; 0: <see cref="Limits.ValueBytes"/>. A program may pass one in <see cref="By"/>,
+    /// which counts unless the engine has set its own.
+    /// </summary>
+    internal long MaxLength => Options.MaxLength ?? By;
 
     /// <summary>A copy of this change with an absolute expiry.</summary>
     /// <param name="unixMilliseconds">The time from which the time to live counts.</param>

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace OrleansKv;
 
 /// <summary>
-/// The messages that older nodes send in place of a code. These copies never change, however the messages of this
-/// version are worded.
+/// The messages that nodes send in place of a code, and their translation into one. These texts never change, however
+/// other messages of this version are worded.
 /// </summary>
 internal static partial class ReleasedTexts
 {
@@ -18,8 +18,16 @@ internal static partial class ReleasedTexts
     /// <summary>The advice that nodes up to 0.8 add to an unknown outcome over HTTP.</summary>
     public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
 
-    public static WriteResult FromOlderPeer(WriteResult result) =>
-        result is WriteResult.Unknown(Forgotten) unknown ? unknown with { IsForgotten = true } : result;
+    /// <summary>The reason by which nodes of every version report <see cref="Cause.LockedTooLong"/> to peers.</summary>
+    public const string LockedTooLong = "Transactions kept the key locked for too long.";
+
+    /// <summary>Adds the typed cause to a peer's result that has only a reason text.</summary>
+    public static WriteResult FromPeer(WriteResult result) => result switch
+    {
+        WriteResult.Unknown(Forgotten) unknown => unknown with { IsForgotten = true },
+        WriteResult.NotApplied(LockedTooLong) => OutcomeTable.LockedTooLong,
+        _ => result,
+    };
 
     /// <summary>
     /// Derives the problem code from an older node's message; null unless programs act on that problem.

@@ -36,7 +36,7 @@ internal static class StepRunner
             return await SplitAsync(call);
         // So many contended keys may never be free together, so go key by key. Overload or a missing majority is no
         // reason to give up atomicity: the client can try again.
-        if (ended.Value is WriteResult.NotApplied(OutcomeTable.Contended or OutcomeTable.LockedTooLong)
+        if (ended.Value is WriteResult.NotApplied { Cause: Cause.Contended or Cause.LockedTooLong }
             && call.Command.Combine is not null && MaySplit(call)
             && call.Keys.Distinct().Count() > Limits.SmallTransactionKeys)
             return await SplitAsync(call);

@@ -119,24 +119,22 @@ internal sealed class RetryLogCopy(
     }
 
     /// <summary>
-    /// Returns the change with what the log knows of it. If its retry is noted, even a first attempt is treated as a
+    /// Returns the attempt with what the log knows of it. If its retry is noted, even a first attempt is treated as a
     /// retry, because the other attempt may have been applied (rule R105).
     /// </summary>
-    public Change LookUp(RetryLog log, Change change)
+    public ChangeAttempt LookUp(RetryLog log, ChangeAttempt attempt)
     {
-        change = WithoutDoubtfulDate(change);
-        var own = change.FirstSentAfter;
-        var noted = log.FirstSentAfter(change);
+        attempt = WithoutDoubtfulDate(attempt);
+        var own = attempt.Change.FirstSentAfter;
+        var noted = log.FirstSentAfter(attempt.Change);
         // Any other attempt is judged by the note's date or an earlier one, whatever the clocks do (rule R150).
-        if (noted.Milliseconds > change.LastSentBy.Milliseconds) change = change with { LastSentBy = noted };
+        if (noted.Milliseconds > attempt.LastSentBy.Milliseconds) attempt = attempt with { LastSentBy = noted };
         if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))
             noted = Change.SentLongAgo;
         // After a step back, a note looks too young to have outlived the tombstone with its id.
         if (own.IsNone && !noted.IsNone && steps.HasSteppedWithin(2 * RetryNote.Window)) noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
-        return isEarlier
-            ? change with { Log = log.Version, FirstSentAfter = noted, AbsentUpTo = 0 }
-            : change with { Log = log.Version };
+        return (isEarlier ? Redated(attempt, noted) : attempt) with { Log = log.Version };
     }
 
     /// <summary>
@@ -154,7 +152,11 @@ internal sealed class RetryLogCopy(
 
     /// <summary>Returns the change with its first attempt dated long ago, if it <see cref="MayBeMisdated"/>.</summary>
     public Change WithoutDoubtfulDate(Change change) =>
-        MayBeMisdated(change) ? change with { FirstSentAfter = Change.SentLongAgo, AbsentUpTo = 0 } : change;
+        MayBeMisdated(change) ? change with { FirstSentAfter = Change.SentLongAgo } : change;
+
+    /// <inheritdoc cref="WithoutDoubtfulDate(Change)"/>
+    public ChangeAttempt WithoutDoubtfulDate(ChangeAttempt attempt) =>
+        MayBeMisdated(attempt.Change) ? Redated(attempt, Change.SentLongAgo) : attempt;
 
     /// <summary>
     /// Whether the store's time has jumped within the given milliseconds, plus a margin for nodes that saw the jump
@@ -167,6 +169,10 @@ internal sealed class RetryLogCopy(
     /// age is judged now, and the retry may still wait for its key until the operation's deadline.
     /// </summary>
     private bool MayOutliveTombstone(long age) => age + timing.Operation >= timing.Grace;
+
+    /// <summary>Dates the first attempt earlier. Searches that stopped at the old date no longer count.</summary>
+    private static ChangeAttempt Redated(ChangeAttempt attempt, UnixTime firstSentAfter) =>
+        attempt with { Change = attempt.Change with { FirstSentAfter = firstSentAfter }, AbsentUpTo = 0 };
 
     /// <summary>A version of the log, with the time at which its read began.</summary>
     /// <param name="ReadAt">Null: it was never read.</param>

@@ -43,9 +43,9 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
         {
             // Another edit may have ended meanwhile, and what its policy keeps must stay.
             if (await cluster.GetPoliciesAsync(cluster.Clock.Deadline) is not { } policies) return false;
-            var trim = new LockStep.Trim(Purges: false, cluster.StoreTime.Median.Earliest);
+            var now = cluster.StoreTime.Median.Earliest;
             var ends = await Task.WhenAll(chunk.Select(listed => operations.TryStepAsync(
-                listed.Key, trim with { Policy = policies.RuleOf(listed.Key) }, cluster.Clock.Deadline)));
+                listed.Key, new HistoryTrim(policies.RuleOf(listed.Key), now), cluster.Clock.Deadline)));
             if (!ends.All(end => end.Result is WriteResult.Committed)) return false;
         }
         return true;

@@ -52,7 +52,7 @@ internal sealed class KeyHistories(
         var deadline = cluster.Clock.Deadline;
         if (await VisibleAsync(key, deadline).WaitAsync(cancellationToken) is not { } read) return null;
         if (read.Entry is not { HasPast: true }) return false;
-        var purging = ownerClient.StepAsync(key, new LockStep.Trim(Purges: true), deadline);
+        var purging = ownerClient.StepAsync(key, new LockStep.Purge(), deadline);
         return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
     }
 

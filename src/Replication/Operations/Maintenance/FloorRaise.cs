@@ -114,7 +114,7 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
                 return false;
         }
         using var proposer = new KeyProposer(key, cluster);
-        var raise = Change.RaiseTombstone(cluster.Ids.Next(), floor);
+        var raise = new TombstoneRaise(floor);
         return await proposer.ProposeAsync(raise, cluster.Clock.Deadline) is (WriteResult.Committed, { } raised)
             && (raised.Revision >= floor || !cluster.StoreTime.IsDue(raised));
     }

@@ -14,8 +14,13 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, LocalProposers proposers)
 {
     /// <summary>Deletes the key's value if it has this expiry, which has passed (rule R25).</summary>
-    internal Task<WriteResult> ExpireAsync(Key key, UnixTime overdue) =>
-        keys.ChangeAsync(key, Change.Expire(cluster.Ids.Next(), overdue), cluster.Clock.Deadline);
+    internal async Task<WriteResult> ExpireAsync(Key key, UnixTime overdue)
+    {
+        var (expiry, deadline) = (new ValueExpiry(cluster.Ids.Next(), overdue), cluster.Clock.Deadline);
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return KeyOperations.ClocksUnknown;
+        var covered = await cluster.WithPolicyAsync(key, expiry with { LastSentBy = new(now) }, deadline);
+        return covered is null ? cluster.Refusals.Unanswered : (await keys.StepAsync(key, covered, deadline)).Result;
+    }
 
     /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
     /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>
@@ -24,8 +29,7 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
         var deadline = cluster.Clock.Deadline;
         if ((await cluster.GetPoliciesAsync(deadline))?.RuleOf(key) is not { } policy) return;
         var now = cluster.StoreTime.Median.Earliest;
-        if (held.TrimAt(policy) <= now)
-            await keys.TryStepAsync(key, new LockStep.Trim(Purges: false, now) { Policy = policy }, deadline);
+        if (held.TrimAt(policy) <= now) await keys.TryStepAsync(key, new HistoryTrim(policy, now), deadline);
     }
 
     /// <summary>Ends a long-held transaction lock for which no operation is waiting (rule R100).</summary>

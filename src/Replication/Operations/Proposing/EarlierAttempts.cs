@@ -27,23 +27,24 @@ internal static class EarlierAttempts
     /// </summary>
     /// <returns>The result of that attempt, or an unknown outcome; null if none was applied up to this entry.</returns>
     public static async Task<WriteResult?> FindAsync(
-        ClusterContext cluster, Key key, Change change, Entry chosen, Deadline deadline)
+        ClusterContext cluster, Key key, ChangeAttempt attempt, Entry chosen, Deadline deadline)
     {
+        var change = attempt.Change;
         if (chosen.Find(change.Id) is { } found)
             return !change.IsRequestOf(found) ? new WriteResult.IdempotencyMismatch()
                 : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
-        if (cluster.DroppedIds.Find(key, change, chosen) is { } dropped) return dropped;
+        if (cluster.DroppedIds.Find(key, attempt, chosen) is { } dropped) return dropped;
 
         // The entry has every id since the first attempt was sent, so a missing id proves that none was applied.
-        if (!change.MayBeDroppedBy(chosen)) return null;
+        if (!attempt.MayBeDroppedBy(chosen)) return null;
 
         // Without the log, the time of the last clear is not known, and a clear drops ids without a trace (rule R106).
-        if (change.Log is null) return OutcomeTable.Forgotten;
+        if (attempt.Log is null) return OutcomeTable.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);
         var (result, horizon) = await RecallAsync(cluster, query, deadline);
 
         // Finding nothing is proof only if the search has reached back to the first attempt (rule R108).
-        return result ?? (change.MayBeBelow(horizon) || change.MayBeCleared(chosen) ? OutcomeTable.Forgotten : null);
+        return result ?? (change.MayBeBelow(horizon) || attempt.MayBeCleared(chosen) ? OutcomeTable.Forgotten : null);
     }
 
     /// <summary>

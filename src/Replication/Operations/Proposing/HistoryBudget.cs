@@ -37,9 +37,9 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     /// <returns>Null if the call needs no turn.</returns>
     public Turn? Join(Key key, ProposerCall call)
     {
-        if (call.Step is LockStep.Release || call.Change is { IsOutcomeLookup: true }) return null;
-        if (call.Step is not LockStep.Trim && !cluster.Policies.Last.RuleOf(key).Keeps && !IsUncounted(key, call))
-            return null;
+        if (call.Command is LockStep.Release or OutcomeLookup) return null;
+        var trims = call.Command is HistoryTrim or LockStep.Purge;
+        if (!trims && !cluster.Policies.Last.RuleOf(key).Keeps && !IsUncounted(key, call)) return null;
         if (own.TryReadLocal(key) is not { Lock: null, Bytes: > SmallEntry } held) return null;
         lock (_gate)
         {

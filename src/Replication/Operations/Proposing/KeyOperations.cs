@@ -16,45 +16,53 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             "This node has not compared its clock with a majority of the nodes yet. If this lasts, check the other "
             + "nodes and their clocks.");
 
+    /// <summary>Carries out a request that was routed to this node as the owner of the key.</summary>
+    internal Task<WriteResult> RunAsync(Key key, IForwardable request, Deadline deadline) =>
+        request is Dispatch(var change, var fence)
+            ? ChangeAsync(key, change, deadline, fence)
+            : LookUpAsync(key, (OutcomeLookup)request, deadline);
+
     /// <summary>Proposes a change, and proposes it again whenever the proposer lacked something to decide it.</summary>
-    public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
+    public async Task<WriteResult> ChangeAsync(
+        Key key, Change change, Deadline deadline, Fence? fence = null, bool bypassesOwner = false)
     {
         // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
         // because one slow clock would make the change look older than its own first attempt (rule R60).
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
-        cluster.Agreement.NoteStamp(change.Fence?.Mark.Milliseconds ?? 0, now);
-        change = Stamped(change, now).ExpiringFrom(new(now));
+        cluster.Agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
+        change = change.ExpiringFrom(new(now));
+        ChangeAttempt stamped = new(change) { LastSentBy = new(now), Fence = fence, BypassesOwner = bypassesOwner };
 
         // Without the current policy, the change could discard a value that the history must keep (rule R132).
-        if (await cluster.WithPolicyAsync(key, change, deadline) is not { } covered) return cluster.Refusals.Unanswered;
-        change = covered;
+        if (await cluster.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
+            return cluster.Refusals.Unanswered;
 
         var usesLog = UsesLog(key, change);
         Entry[] seen = []; // the entry, if any, for which the proposer found the retry log too old
         while (true)
         {
             // Even a first attempt consults the retry log: its retry may have overtaken it (rule R105).
-            var needsLookup = usesLog && (change.Log is null || (seen is [var entry] && change.Log.IsBehind(entry)));
+            var needsLookup = usesLog && (attempt.Log is null || (seen is [var entry] && attempt.Log.IsBehind(entry)));
             if (needsLookup)
             {
-                if (await cluster.GetRetryLogAsync([change], seen, deadline) is not { } log)
+                if (await cluster.GetRetryLogAsync([attempt.Change], seen, deadline) is not { } log)
                     return cluster.Refusals.Unanswered;
-                change = cluster.RetryLog.LookUp(log, change);
+                attempt = cluster.RetryLog.LookUp(log, attempt);
 
                 // The log had no room for this retry. If it were applied without a note, a delayed first attempt could
                 // be applied as well (rule R104). It can still get the result of an earlier attempt.
-                if (log.Lacks(change))
+                if (log.Lacks(attempt.Change))
                 {
-                    var known = await FindAsync(key, change, deadline);
+                    var known = await FindAsync(key, attempt, deadline);
                     return cluster.RetryLog.Counted(known ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
                 }
             }
-            change = cluster.RetryLog.WithoutDoubtfulDate(change);
+            attempt = cluster.RetryLog.WithoutDoubtfulDate(attempt);
 
             // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19).
             if (change.BuildsOnValue || change.Condition.Kind != ConditionKind.Always)
-                change = change with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
-            var proposed = await proposer.ProposeAsync(key, change, deadline).OffScheduler();
+                attempt = attempt with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
+            var proposed = await proposer.ProposeAsync(key, attempt, deadline).OffScheduler();
             var (result, chosen) = proposed;
             if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
             {
@@ -64,20 +72,20 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
             // The entry no longer tells what became of earlier attempts. The retry is proposed again only if the ids
             // that the replicas have kept prove that none was applied (rule R108).
-            if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && change.IsRetry)
+            if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
             {
                 // The log does not know of this clear, which may have removed the change's own accept.
-                if (change.Log!.Epoch < chosen!.Epoch) return result;
-                if (await EarlierAttempts.FindAsync(cluster, key, change, chosen, deadline) is { } earlier)
+                if (attempt.Log!.Epoch < chosen!.Epoch) return result;
+                if (await EarlierAttempts.FindAsync(cluster, key, attempt, chosen, deadline) is { } earlier)
                     return earlier;
-                change = change with { AbsentUpTo = chosen.Revision };
+                attempt = attempt with { AbsentUpTo = chosen.Revision };
                 continue;
             }
 
             // "Disk full" says that nothing was changed, which is false if an earlier attempt succeeded (rule R109).
-            var mayHaveEarlierAttempt = change.IsRetry || change.Fingerprint != 0;
+            var mayHaveEarlierAttempt = attempt.Change.IsRetry || change.Fingerprint != 0;
             if (result is WriteResult.InsufficientStorage && mayHaveEarlierAttempt)
-                return await FindAsync(key, change, deadline) ?? result;
+                return await FindAsync(key, attempt, deadline) ?? result;
 
             // An expired value must not fail a change. It is deleted, and the change is judged again (rule R25).
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
@@ -93,16 +101,16 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         await QuorumRead.RunAsync(cluster, key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
 
     /// <summary>
-    /// Proposes a lock, a release or a trim. An expired value is deleted before it is locked (rule R89).
+    /// Proposes a lock step, a trim or an expiry. If an expired value fails the command, deletes that value and
+    /// proposes the command again (rule R89).
     /// </summary>
     /// <param name="step">Null: reads the chosen entry, whatever its lock and its expiry.</param>
-    public async Task<Proposed> StepAsync(Key key, LockStep? step, Deadline deadline)
+    public async Task<Proposed> StepAsync(Key key, KeyCommand? step, Deadline deadline)
     {
-        if (step is null) return await proposer.ProposeAsync(key, null, deadline).OffScheduler();
         while (true)
         {
             if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
-            var proposed = await proposer.StepAsync(key, step, deadline).OffScheduler();
+            var proposed = await proposer.ProposeAsync(key, step, deadline).OffScheduler();
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!proposed.Result.MetOverdue()) return proposed;
         }
@@ -112,7 +120,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// Runs <see cref="StepAsync"/>, and reports an exception as an unknown outcome. A transaction needs a result for
     /// every step, or it would never release its other keys.
     /// </summary>
-    internal async Task<Proposed> TryStepAsync(Key key, LockStep? step, Deadline deadline)
+    internal async Task<Proposed> TryStepAsync(Key key, KeyCommand? step, Deadline deadline)
     {
         try
         {
@@ -203,21 +211,30 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>
     /// Whether a change must consult the retry log. A first attempt that names a revision cannot be applied twice, and
-    /// no client sends an expiry or changes the cluster's own keys.
+    /// no client changes the cluster's own keys.
     /// </summary>
     private static bool UsesLog(Key key, Change change) =>
-        !key.IsVital && !change.IsExpiry && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
+        !key.IsVital && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
+
+    /// <summary>
+    /// Proposes an outcome lookup. Like a change, it is rejected while this node lacks the store's time or the history
+    /// policies, and its sender then asks the next owner.
+    /// </summary>
+    private async Task<WriteResult> LookUpAsync(Key key, OutcomeLookup lookup, Deadline deadline)
+    {
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
+        cluster.Agreement.NoteStamp(lookup.Fence.Mark.Milliseconds, now);
+        if (!key.IsVital && await cluster.GetPoliciesAsync(deadline) is null) return cluster.Refusals.Unanswered;
+        return (await proposer.ProposeAsync(key, lookup, deadline).OffScheduler()).Result;
+    }
 
     /// <summary>
     /// Looks for the result of an earlier attempt, for a change that cannot be applied now (rule R109).
     /// </summary>
-    private async Task<WriteResult?> FindAsync(Key key, Change change, Deadline deadline) =>
+    private async Task<WriteResult?> FindAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
         await ChosenAsync(key, deadline) is { } read
-            ? await EarlierAttempts.FindAsync(cluster, key, change, EarlierAttempts.EntryOf(read), deadline)
+            ? await EarlierAttempts.FindAsync(cluster, key, attempt, EarlierAttempts.EntryOf(read), deadline)
             : cluster.Refusals.Unanswered;
-
-    /// <summary>Returns the change with <see cref="Change.LastSentBy"/> set to the present time (rule R60).</summary>
-    private static Change Stamped(Change change, long now) => change with { LastSentBy = new(now) };
 
     /// <summary>
     /// The entry on which a condition failed, if its value has expired and must be deleted first; otherwise null.
@@ -231,8 +248,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline)
     {
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
-        var delete = Change.Expire(cluster.Ids.Next(), new(overdue.ExpiresAt));
-        var expiry = await cluster.WithPolicyAsync(key, Stamped(delete, now), deadline);
+        var stamped = new ValueExpiry(cluster.Ids.Next(), new(overdue.ExpiresAt)) { LastSentBy = new(now) };
+        var expiry = await cluster.WithPolicyAsync(key, stamped, deadline);
         if (expiry is null) return cluster.Refusals.Unanswered;
         return (await proposer.ProposeAsync(key, expiry, deadline)).Result;
     }

@@ -51,14 +51,11 @@ public sealed class KeyProposer : IProposer, IDisposable
         _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Applies a change. With null instead of a change, reads the chosen entry.</summary>
-    public Task<Proposed> ProposeAsync(Change? change, Deadline deadline) => Submit(new(change, deadline));
+    /// <inheritdoc cref="IProposer.ProposeAsync"/>
+    public Task<Proposed> ProposeAsync(KeyCommand? command, Deadline deadline) => Submit(new(command, deadline));
 
-    Task<Proposed> IProposer.ProposeAsync(Key key, Change? change, Deadline deadline) =>
-        Of(key).ProposeAsync(change, deadline);
-
-    Task<Proposed> IProposer.StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
-        Of(key).Submit(new(null, deadline) { Step = lockStep });
+    Task<Proposed> IProposer.ProposeAsync(Key key, KeyCommand? command, Deadline deadline) =>
+        Of(key).ProposeAsync(command, deadline);
 
     /// <summary>
     /// Queues an operation at the proposer, or refuses it if this node lacks a vote, a majority or space.
@@ -115,9 +112,9 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
 
         // The command may date from before the pause, and its administrator may have undone it since (rule R163).
-        if (call.Change is not null && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
-        var needsRoom = call.Change is { IsDelete: false } or { SavedHistory.IsEmpty: false }
-            || call.Step is LockStep.Take;
+        if (call.CountsAsChange && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
+        var needsRoom = call.Change is { IsDelete: false } or { Options.SavedHistory.IsEmpty: false }
+            || call.Command is LockStep.Take;
         return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
     }
 
@@ -161,7 +158,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     private void Enqueue(ProposerCall call, InitialTerm.Found found, long now)
     {
-        if (_disposed && !(call.Step is LockStep.Release && _proposer.Pending > 0))
+        if (_disposed && !(call.Command is LockStep.Release && _proposer.Pending > 0))
         {
             found.Discard();
             Complete(call, new WriteResult.NotApplied("The node is stopping, or has just evicted the key."), null);

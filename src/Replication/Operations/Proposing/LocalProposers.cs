@@ -39,24 +39,21 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         if (Interlocked.CompareExchange(ref _grains, null, grains) == grains) cache.DetachAll();
     }
 
-    public Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) =>
-        RunAsync(key, new(change, deadline));
-
-    public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
-        RunAsync(key, new(null, deadline) { Step = lockStep });
-
-    private Task<Proposed> RunAsync(Key key, ProposerCall call) =>
-        Rows is { } rows && rows.IsCold(key) ? FetchAndRunAsync(rows, key, call) : RunWithinBudgetAsync(key, call);
+    public Task<Proposed> ProposeAsync(Key key, KeyCommand? command, Deadline deadline)
+    {
+        var call = new ProposerCall(command, deadline);
+        return Rows is { } rows && rows.IsCold(key) ? FetchAndRunAsync(rows, key, call) : RunInBudgetAsync(key, call);
+    }
 
     private async Task<Proposed> FetchAndRunAsync(RowFetcher rows, Key key, ProposerCall call)
     {
         // A refusal must reach the sender of a forwarded change in time, or its outcome would be unknown.
         var latest = new Deadline(Math.Min(call.Deadline, cluster.Clock.Now + (cluster.Timing.Operation / 2)));
         if (!await rows.FetchAsync(key, cluster.Clock, latest).OffScheduler()) return new(RowFetching.TooSlow, null);
-        return await RunWithinBudgetAsync(key, call).OffScheduler();
+        return await RunInBudgetAsync(key, call).OffScheduler();
     }
 
-    private Task<Proposed> RunWithinBudgetAsync(Key key, ProposerCall call) =>
+    private Task<Proposed> RunInBudgetAsync(Key key, ProposerCall call) =>
         Budget?.Join(key, call) is { } turn ? SubmitInTurnAsync(turn, call) : SubmitAsync(key, call);
 
     private Task<Proposed> SubmitInTurnAsync(HistoryBudget.Turn turn, ProposerCall call) =>
@@ -68,12 +65,13 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         var grains = key.IsVital ? null : _grains;
 
         // A one-off operation does not mean that the key is in use, so it leaves nothing in the cache.
-        var isOneOff = call.Change is { IsBulk: true } || call.Step is LockStep.Release or LockStep.Trim;
+        var isOneOff = call.Change is { Options.IsBulk: true }
+            || call.Command is ValueExpiry or HistoryTrim or LockStep.Release or LockStep.Purge;
 
         // Beyond the budget, the first change of an idle key only leaves its proposer in the cache, and the change that
         // finds it there activates the grain. A lock never does.
-        var activates = grains is not null && !isOneOff && call.Step is not LockStep.Take
-            && (cache.Contains(key) || (call.Change is not null && Activations.TryTake()));
+        var activates = grains is not null && !isOneOff && call.Command is not LockStep.Take
+            && (cache.Contains(key) || (call.CountsAsChange && Activations.TryTake()));
         var isKeptByGrain = grains is not null && (activates || cache.FindActive(key) is not null);
         var activeKey = cache.Rent(key, keeps: !isOneOff && !isKeptByGrain);
         try

@@ -7,16 +7,16 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// <summary>Reads the history policies when this node's copy is not enough (rule R132).</summary>
 internal static class PolicyRounds
 {
-    /// <summary>Returns the change with the history policy of its key attached (rule R131).</summary>
+    /// <summary>Returns the write with the history policy of its key attached (rule R131).</summary>
     /// <returns>Null if no majority answered in time.</returns>
-    public static ValueTask<Change?> WithPolicyAsync(
-        this ClusterContext cluster, Key key, Change change, Deadline deadline)
+    public static ValueTask<T?> WithPolicyAsync<T>(this ClusterContext cluster, Key key, T write, Deadline deadline)
+        where T : WriteCommand
     {
-        if (key.IsVital) return new(change);
-        return cluster.Policies.Current is { } table ? new(Covered(cluster, table, key, change)) : ReadFirstAsync();
+        if (key.IsVital) return new(write);
+        return cluster.Policies.Current is { } table ? new(Covered(cluster, table, key, write)) : ReadFirstAsync();
 
-        async ValueTask<Change?> ReadFirstAsync() =>
-            await cluster.GetPoliciesAsync(deadline) is { } read ? Covered(cluster, read, key, change) : null;
+        async ValueTask<T?> ReadFirstAsync() =>
+            await cluster.GetPoliciesAsync(deadline) is { } read ? Covered(cluster, read, key, write) : null;
     }
 
     /// <summary>Gets the history policies, including every edit that was acknowledged before this call.</summary>
@@ -52,17 +52,18 @@ internal static class PolicyRounds
     }
 
     /// <summary>
-    /// Attaches the key's history policy to a change. On full disks a delete also discards the history, to free space
+    /// Attaches the key's history policy to a write. On full disks a delete also discards the history, to free space
     /// (rule R135). A disk whose node is down for a moment does not count as full.
     /// </summary>
-    private static Change Covered(ClusterContext cluster, PolicyTable table, Key key, Change change)
+    private static T Covered<T>(ClusterContext cluster, PolicyTable table, Key key, T write) where T : WriteCommand
     {
-        if (table.Version == 0) return change;
+        if (table.Version == 0) return write;
         var policy = table.RuleOf(key);
-        var needsRoom = policy.Keeps && change is { IsDelete: true, ConcernsHistory: false };
+        var needsRoom = policy.Keeps && write.HistoryLoss == HistoryCut.None
+            && write is ValueExpiry or ChangeAttempt { Change: { IsDelete: true, Options.ConcernsHistory: false } };
         return needsRoom && !cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.HasRoom))
-            ? change with { Policy = policy, DropsHistory = HistoryCut.FullDisk }
-            : change with { Policy = policy };
+            ? write with { Policy = policy, HistoryLoss = HistoryCut.FullDisk }
+            : write with { Policy = policy };
     }
 
     private static async Task ReadAsync(ClusterContext cluster, List<PolicyCopy.Waiter> group)

@@ -6,7 +6,7 @@ using OrleansKv.Replication.Operations.Reads;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>An operation on its way to the proposer of its key, with the task that its caller awaits.</summary>
-public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(change, deadline.Milliseconds)
+public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Proposal(command, deadline.Milliseconds)
 {
     private readonly TaskCompletionSource<Proposed> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private OpenSpan? _span;
@@ -19,8 +19,8 @@ public sealed class ProposerCall(Change? change, Deadline deadline) : Proposal(c
 
     internal bool IsBegun => Volatile.Read(ref _isBegun) != 0;
 
-    internal int ValueBytes => ((Change?.Value ?? (Step as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0)
-        + (Change?.SavedHistory.Length ?? 0);
+    internal int ValueBytes => ((Change?.Value ?? (Command as LockStep.Release)?.Write?.Value)?.Bytes.Length ?? 0)
+        + (Change?.Options.SavedHistory.Length ?? 0);
 
     /// <summary>
     /// Takes the right to submit this call. True only once: a grain that gets the call after the node has taken it back

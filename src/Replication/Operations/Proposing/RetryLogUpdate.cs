@@ -88,7 +88,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
 
     private Task<WriteResult> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
         RetryLogPage.SegmentKey(head.Version.Revision),
-        Change.Set(cluster.Ids.Next(), head.Value!) with { TimeToLive = SegmentLife, IsBulk = true });
+        Change.Set(cluster.Ids.Next(), head.Value!) with { TimeToLive = SegmentLife, Options = ChangeOptions.Bulk });
 
     private Task<WriteResult> ReplaceAsync(RetryLogPage head, Value next) =>
         ChangeAsync(RetryLogPage.Key, Change.Set(cluster.Ids.Next(), next, head.Unchanged));

@@ -41,16 +41,17 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         {
             var owner = owners.OwnerOf(key, failed);
             var sentAt = cluster.Clock.Now;
-            change = WithFence(change, epoch);
-            var result = await ownerClient.ChangeAsync(owner, key, change, deadline);
+            var fence = NewFence(epoch);
+            var result = await ownerClient.ChangeAsync(owner, key, new Dispatch(change, fence), deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
             // An owner that has not answered in all that time would not close the fence in the one round that is left.
-            if (cluster.Clock.IsPast(deadline) && result == OwnerClient.Silent(owner)) failed = failed.With(owner);
+            if (cluster.Clock.IsPast(deadline) && result is WriteResult.Unknown { IsOwnerSilent: true })
+                failed = failed.With(owner);
 
             // The dispatch may have been applied, or may still be. Sending another now could apply the change twice.
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
-                (result, failed) = await SettleAsync(new(key, change, sentAt, unknown), failed, deadline);
+                (result, failed) = await SettleAsync(new(key, change, fence, sentAt, unknown), failed, deadline);
 
             // Another dispatch follows only a fence report: this one was not applied, and never will be (rule R68).
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
@@ -68,10 +69,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     public ValueTask<RetryLog?> NoteAsync(ReadOnlySpan<Change> changes, Deadline deadline) =>
         cluster.GetRetryLogAsync(changes, [], deadline, _route ??= RunAsync);
 
-    private Change WithFence(Change change, long epoch) => change with
-    {
-        Fence = new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest))),
-    };
+    private Fence NewFence(long epoch) =>
+        new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest)));
 
     /// <summary>
     /// Whether <see cref="SettleAsync"/> may resolve an unknown outcome. Settling shows only what became of this
@@ -103,13 +102,13 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// </returns>
     private async Task<(WriteResult, NodeSet)> SettleAsync(Doubt doubt, NodeSet failed, Deadline deadline)
     {
-        var fence = doubt.Change.Fence!;
+        var fence = doubt.Fence;
 
         // If the log has a retry of this change, the doubt may be about that attempt, which no fence of ours covers.
         if (doubt.Unknown.IsForgotten && await MayBeNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
         // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
-        var closing = fence with { IsClosing = true, Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
-        var lookup = doubt.Change.ToOutcomeLookup(closing);
+        var closing = fence with { Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
+        var lookup = new OutcomeLookup(doubt.Change.Id, doubt.Change.Fingerprint, closing);
 
         // A known outcome is worth one round beyond the deadline, but only while a majority is reachable.
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
@@ -164,5 +163,5 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
-    private sealed record Doubt(Key Key, Change Change, long SentAt, WriteResult.Unknown Unknown);
+    private sealed record Doubt(Key Key, Change Change, Fence Fence, long SentAt, WriteResult.Unknown Unknown);
 }

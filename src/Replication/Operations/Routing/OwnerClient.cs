@@ -22,18 +22,17 @@ internal sealed class OwnerClient(
     /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
     private const int StepPause = 10;
 
-    /// <summary>Dispatches a change once: to the given owner, or to a proposer of this node.</summary>
-    public Task<WriteResult> ChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    /// <summary>Sends a change or an outcome lookup once: to the given owner, or to a proposer of this node.</summary>
+    public Task<WriteResult> ChangeAsync(NodeId owner, Key key, IForwardable request, Deadline deadline)
     {
-        if (owner == cluster.Self) return operations.ChangeAsync(key, change, deadline);
+        if (owner == cluster.Self) return operations.RunAsync(key, request, deadline);
 
         // Without key grains, a node that is the only writer of a key saves the hop to its owner (rule R110).
-        var mayBypass = owners.ActiveSilos.IsEmpty && change.Fence is { IsClosing: false };
-        if (!mayBypass || cluster.Replicas.Slow.Contains(cluster.Self))
-            return ChangeAtAsync(owner, key, change, deadline);
+        var mayBypass = owners.ActiveSilos.IsEmpty && !cluster.Replicas.Slow.Contains(cluster.Self);
+        if (!mayBypass || request is not Dispatch dispatch) return ChangeAtAsync(owner, key, request, deadline);
         return rows.IsCold(key)
-            ? FetchAndChangeAsync(owner, key, change, deadline)
-            : ChangeHereOrAtAsync(owner, key, change, deadline);
+            ? FetchAndChangeAsync(owner, key, dispatch, deadline)
+            : ChangeHereOrAtAsync(owner, key, dispatch, deadline);
     }
 
     /// <summary>
@@ -65,10 +64,10 @@ internal sealed class OwnerClient(
             // The last try may have had almost no time, so its failure would hide that a lock was in the way.
             if (hasMetLock && cluster.Clock.IsPast(deadline)
                 && proposed.Result is WriteResult.NotApplied or WriteResult.Unknown)
-                return new(cluster.Refusals.Explain(new WriteResult.NotApplied(OutcomeTable.LockedTooLong)), null);
+                return new(cluster.Refusals.Explain(OutcomeTable.LockedTooLong), null);
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
-            hasMetLock |= step is LockStep.Take
-                && proposed.Result is WriteResult.ConditionFailed or WriteResult.NotApplied(OutcomeTable.LockedTooLong);
+            hasMetLock |= step is LockStep.Take && proposed.Result
+                is WriteResult.ConditionFailed or WriteResult.NotApplied { Cause: Cause.LockedTooLong };
 
             // The lock request was handed back, because the key may have another owner by now (rule R96).
             if (proposed.Result is WriteResult.ConditionFailed) continue;
@@ -79,8 +78,8 @@ internal sealed class OwnerClient(
     }
 
     /// <summary>The result of an operation that was sent to the owner, and got no answer.</summary>
-    public static WriteResult.Unknown Silent(NodeId owner) =>
-        new($"Node {owner}, which owns the key, did not answer.");
+    private static WriteResult.Unknown Silent(NodeId owner) =>
+        new($"Node {owner}, which owns the key, did not answer.") { IsOwnerSilent = true };
 
     private async Task<Proposed> StepAtAsync(NodeId owner, Key key, LockStep? step, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.ForwardStep(key, step, 0), deadline) is PeerReply.Stepped stepped
@@ -91,31 +90,31 @@ internal sealed class OwnerClient(
     /// Loads the key's row, which shows whether this node should propose the change itself. If the disk takes too long,
     /// the change goes to the owner.
     /// </summary>
-    private async Task<WriteResult> FetchAndChangeAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    private async Task<WriteResult> FetchAndChangeAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
     {
         if (await rows.FetchAsync(key, cluster.Clock, deadline.NotAfter(cluster.Clock.RoundEnd)))
-            return await ChangeHereOrAtAsync(owner, key, change, deadline);
-        return await ChangeAtAsync(owner, key, change, deadline);
+            return await ChangeHereOrAtAsync(owner, key, dispatch, deadline);
+        return await ChangeAtAsync(owner, key, dispatch, deadline);
     }
 
-    private Task<WriteResult> ChangeHereOrAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
-        writers.ProposesItself(key, change, cluster.Share?.OwnerOf(key) == owner)
-            ? BypassOwnerAsync(owner, key, change, deadline)
-            : ChangeAtAsync(owner, key, change, deadline);
+    private Task<WriteResult> ChangeHereOrAtAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline) =>
+        writers.ProposesItself(key, dispatch.Change, cluster.Share?.OwnerOf(key) == owner)
+            ? BypassOwnerAsync(owner, key, dispatch, deadline)
+            : ChangeAtAsync(owner, key, dispatch, deadline);
 
-    private async Task<WriteResult> BypassOwnerAsync(NodeId owner, Key key, Change change, Deadline deadline)
+    private async Task<WriteResult> BypassOwnerAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
     {
-        var result = await operations.ChangeAsync(key, change with { BypassesOwner = true }, deadline);
+        var result = await operations.ChangeAsync(key, dispatch.Change, deadline, dispatch.Fence, bypassesOwner: true);
         return result is WriteResult.NotApplied { Cause: Cause.AskOwner }
-            ? await ChangeAtAsync(owner, key, change, deadline)
+            ? await ChangeAtAsync(owner, key, dispatch, deadline)
             : result;
     }
 
-    private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, Change change, Deadline deadline) =>
-        await SendAsync(owner, new PeerRequest.Forward(key, change, 0), deadline).OffScheduler() switch
+    private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, IForwardable request, Deadline deadline) =>
+        await SendAsync(owner, new PeerRequest.Forward(key, request, 0), deadline).OffScheduler() switch
         {
-            // The change was never sent. If it had been, proposing it here could apply it twice (rule R17).
-            null => await operations.ChangeAsync(key, change, deadline),
+            // The request was never sent. If it had been, proposing it here could apply it twice (rule R17).
+            null => await operations.RunAsync(key, request, deadline),
             PeerReply.Written written => written.Result,
             _ => Silent(owner),
         };

@@ -29,8 +29,8 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
             {
                 _ when cluster.Refusals.NoVote is { } noVote => Refusal(request, noVote),
                 (_, null) => Refusal(request, Refusals.TooLate),
-                (PeerRequest.Forward { Change: { } change }, { } deadline) =>
-                    new PeerReply.Written(await operations.ChangeAsync(request.Key, change, deadline)),
+                (PeerRequest.Forward { Request: { } forwarded }, { } deadline) =>
+                    new PeerReply.Written(await operations.RunAsync(request.Key, forwarded, deadline)),
                 (PeerRequest.ForwardStep { Step: var step }, { } deadline) =>
                     Stepped(step, await operations.TryStepAsync(request.Key, step, deadline)),
                 (_, { } deadline) => new PeerReply.Shown(await operations.ReadByProposingAsync(request.Key, deadline)),
@@ -44,11 +44,11 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
     }
 
     private static PeerReply.Stepped Stepped(LockStep? step, Proposed proposed) =>
-        new(proposed.Result, step is LockStep.Release or LockStep.Trim ? null : proposed.Entry);
+        new(proposed.Result, step is LockStep.Release or LockStep.Purge ? null : proposed.Entry);
 
     private static PeerReply Refusal(PeerRequest.ForOwner request, WriteResult.NotApplied why) => request switch
     {
-        PeerRequest.Forward { Change: null } => new PeerReply.Shown(new ReadResult.Unavailable(why.Reason)),
+        PeerRequest.Forward { Request: null } => new PeerReply.Shown(new ReadResult.Unavailable(why.Reason)),
         PeerRequest.Forward => new PeerReply.Written(why),
         _ => new PeerReply.Stepped(why, null),
     };

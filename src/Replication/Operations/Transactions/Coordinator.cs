@@ -14,7 +14,11 @@ internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations,
     LocalProposers proposers, ChangeDispatcher dispatcher)
 {
-    private static readonly WriteResult Starved = new WriteResult.NotApplied(OutcomeTable.Contended);
+    private static readonly WriteResult Starved =
+        new WriteResult.NotApplied("Too many concurrent transactions on these keys: run fewer at a time.")
+        {
+            Cause = Cause.Contended,
+        };
 
     private static readonly WriteResult NotBegun =
         new WriteResult.NotApplied("The transaction could not begin before its deadline.");
@@ -48,17 +52,19 @@ internal sealed class Coordinator(
         var arrived = cluster.Clock.Now;
         if (await cluster.WaitForClocksAsync(deadline) is not { } now)
             return cluster.Refusals.Explain(KeyOperations.ClocksUnknown);
-        var stamp = Dated(plan.Identity) with { LastSentBy = new(now) };
+        var stamp = new ChangeAttempt(Dated(plan.Identity)) { LastSentBy = new(now) };
         if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
         if (!plan.MayBeRetried) return await CarryOutAsync(plan, stamp, deadline);
-        var result = await NoteAsync([stamp, .. plan.Requests], deadline) ?? await CarryOutAsync(plan, stamp, deadline);
+        var result = await NoteAsync([stamp.Change, .. plan.Requests], deadline)
+            ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
         if (result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
             result = cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result);
 
         // An earlier attempt may be what made the keys too large. A refusal would hide its commit (rule R109). The
         // writes are measured only after such an attempt has been ruled out.
-        if (result is WriteResult.TooLong && result != TransactionPlan.TooMuchWritten && stamp.Fingerprint != 0)
+        if (result is WriteResult.TooLong && !ReferenceEquals(result, TransactionPlan.TooMuchWritten)
+            && stamp.Change.Fingerprint != 0)
             return await _instant.FindEarlierAsync(plan, stamp, deadline) ?? result;
         return result;
 
@@ -82,7 +88,7 @@ internal sealed class Coordinator(
     /// Runs a transaction under locks if it is likely to write. Otherwise reads its keys without locks, and locks them
     /// only if that does not decide it.
     /// </summary>
-    private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, Change stamp, Deadline deadline)
+    private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     {
         if (plan.MayWrite.Count > 0)
         {
@@ -108,9 +114,8 @@ internal sealed class Coordinator(
 
     /// <summary>Queues a transaction to run under locks.</summary>
     /// <returns>Null if its comparisons will probably fail: it should then read without blocking others.</returns>
-    private Task<WriteResult?> LockAsync(TransactionPlan plan, Change stamp, Deadline deadline) => IsOutdated(plan)
-        ? Task.FromResult<WriteResult?>(null)
-        : Queue.RunAsync(new(plan, stamp, deadline)
+    private Task<WriteResult?> LockAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline) =>
+        IsOutdated(plan) ? Task.FromResult<WriteResult?>(null) : Queue.RunAsync(new(plan, stamp, deadline)
         {
             IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0,
         });

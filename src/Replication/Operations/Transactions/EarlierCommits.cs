@@ -13,18 +13,18 @@ internal static class EarlierCommits
     /// <returns>
     /// A result if the transaction must not run, otherwise null; and the stamp after its lookup in the retry log.
     /// </returns>
-    public static async ValueTask<(WriteResult? Earlier, Change Stamp)> FindAsync(
-        ClusterContext cluster, TransactionPlan plan, Change stamp, Entry[] entries, KeyState[] states,
+    public static async ValueTask<(WriteResult? Earlier, ChangeAttempt Stamp)> FindAsync(
+        ClusterContext cluster, TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, KeyState[] states,
         Deadline deadline)
     {
         if (!plan.MayBeRetried) return (null, stamp);
         if (await cluster.GetRetryLogAsync([], entries, deadline) is not { } log)
             return (cluster.Refusals.Unanswered, stamp);
         stamp = cluster.RetryLog.LookUp(log, stamp);
-        Change[] requests = [.. plan.Requests.Select(request => cluster.RetryLog.LookUp(log, request))];
+        ChangeAttempt[] requests = [.. plan.Requests.Select(request => cluster.RetryLog.LookUp(log, new(request)))];
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
-        var isDropped = earlier is null && stamp.Fingerprint != 0
+        var isDropped = earlier is null && stamp.Change.Fingerprint != 0
             && plan.MayWrite.Any(index => cluster.DroppedIds.Find(plan.Keys[index], stamp, entries[index]) is not null);
         if (earlier is not WriteResult.Unknown && !isDropped) return (earlier, stamp);
         var recalled = await Task.WhenAll(plan.MayWrite.Select(async index => KeyValuePair.Create(
@@ -32,7 +32,8 @@ internal static class EarlierCommits
         earlier = TransactionRules.Earlier(plan, stamp, entries, recalled.ToDictionary());
         // Its age may be too low, so no other key rules out an attempt whose id was found (rule R125).
         if (isDropped) earlier ??= OutcomeTable.Forgotten;
-        var isOpen = earlier is WriteResult.Unknown && recalled.Any(key => key.Value == EarlierAttempts.Unanswered);
+        var isOpen = earlier is WriteResult.Unknown
+            && recalled.Any(key => ReferenceEquals(key.Value, EarlierAttempts.Unanswered));
         return (isOpen ? EarlierAttempts.Unanswered : earlier, stamp);
     }
 }

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Operations.Transactions;
@@ -6,13 +7,13 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
 /// null if its comparisons will probably fail: it should then read without blocking others.
 /// </summary>
-internal sealed class GroupMember(TransactionPlan plan, Change stamp, Deadline deadline)
+internal sealed class GroupMember(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public TransactionPlan Plan => plan;
 
-    /// <summary>A change that only carries the id and the times of the transaction, for recognizing retries.</summary>
-    public Change Stamp => stamp;
+    /// <summary>The id and the times of the transaction, for recognizing retries.</summary>
+    public ChangeAttempt Stamp => stamp;
 
     public Deadline Deadline => deadline;
 

@@ -34,7 +34,7 @@ internal sealed class InstantRead(
     /// <param name="first">The states from which the further keys of the plan were named.</param>
     /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
     public async Task<WriteResult?> TryAsync(
-        TransactionPlan plan, Change stamp, Deadline deadline, KeyState[]? first = null)
+        TransactionPlan plan, ChangeAttempt stamp, Deadline deadline, KeyState[]? first = null)
     {
         var began = cluster.Clock.Now;
         KeyState[]? before = null;
@@ -72,7 +72,7 @@ internal sealed class InstantRead(
     /// it may write can have its id, and a receipt needs no single instant.
     /// </summary>
     /// <returns>Null if no earlier attempt has committed.</returns>
-    public async Task<WriteResult?> FindEarlierAsync(TransactionPlan plan, Change stamp, Deadline deadline)
+    public async Task<WriteResult?> FindEarlierAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     {
         // A few keys usually rule out an earlier attempt, which saves reading up to a gigabyte for a refusal.
         if (plan.MayWrite.Count > SearchedTogether && plan.IsRuledOut is { } isRuledOut)
@@ -106,7 +106,7 @@ internal sealed class InstantRead(
     /// Decides the transaction on the entries of one instant. They reveal an earlier attempt just as locked entries do.
     /// </summary>
     private async Task<WriteResult?> DecideAsync(
-        TransactionPlan plan, Change stamp, ProvenEntry[] read, KeyState[] states, Deadline deadline)
+        TransactionPlan plan, ChangeAttempt stamp, ProvenEntry[] read, KeyState[] states, Deadline deadline)
     {
         if (plan.MayWrite.Count > 0)
         {

@@ -36,7 +36,7 @@ internal sealed class TransactionGroup
         // Their clear epochs differ, so the locks would never be of one (rule R90).
         if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
         // A retry waits for the next group, and finds the receipt in a chosen entry.
-        if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
+        if (Members.Exists(member => member.Stamp.Change.Id == next.Stamp.Change.Id)) return false;
         // Every id must be in a chosen entry before it is dropped (rules R13 and R70).
         if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
         if (Keys.Count + plan.Keys.Count(key => !_writers.ContainsKey(key)) > Limits.SmallTransactionKeys) return false;

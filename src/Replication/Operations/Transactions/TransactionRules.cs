@@ -49,11 +49,11 @@ public static class TransactionRules
     /// <param name="recalled">For each key that it may write, what the dropped ids say (rule R108).</param>
     /// <returns>Null if there definitely was none that committed.</returns>
     public static WriteResult? Earlier(
-        TransactionPlan plan, Change stamp, Entry[] entries, Dictionary<int, WriteResult?>? recalled = null)
+        TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Dictionary<int, WriteResult?>? recalled = null)
     {
-        if (stamp.Fingerprint == 0) return null;
-        var found = plan.MayWrite.Select(index => entries[index].Find(stamp.Id)).OfType<AppliedChange>().ToList();
-        if (found.Any(applied => !stamp.IsRequestOf(applied))) return new WriteResult.IdempotencyMismatch();
+        if (stamp.Change.Fingerprint == 0) return null;
+        var found = plan.MayWrite.Select(i => entries[i].Find(stamp.Change.Id)).OfType<AppliedChange>().ToList();
+        if (found.Any(applied => !stamp.Change.IsRequestOf(applied))) return new WriteResult.IdempotencyMismatch();
         var kept = recalled?.Values.Select(result => (result as WriteResult.Committed)?.Value)
             ?? found.Select(applied => applied.Value);
         if (kept.OfType<Value>().ToList() is [_, ..] receipts)
@@ -74,13 +74,13 @@ public static class TransactionRules
     /// Records in each key's <see cref="KeyState.MayHaveLost"/> the retries whose earlier attempts the key may no
     /// longer remember.
     /// </summary>
-    public static void MarkLosses(IReadOnlyList<Change> requests, Entry[] entries, KeyState[] states)
+    public static void MarkLosses(IReadOnlyList<ChangeAttempt> requests, Entry[] entries, KeyState[] states)
     {
-        if (!requests.Any(request => request.IsRetry)) return;
+        if (!requests.Any(request => request.Change.IsRetry)) return;
         foreach (var (i, entry) in entries.Index())
             states[i] = states[i] with
             {
-                MayHaveLost = [.. requests.Where(request => request.MayBeDroppedBy(entry)).Select(lost => lost.Id)],
+                MayHaveLost = [.. requests.Where(one => one.MayBeDroppedBy(entry)).Select(lost => lost.Change.Id)],
             };
     }
 
@@ -90,13 +90,13 @@ public static class TransactionRules
     /// </summary>
     /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
     internal static Dictionary<Key, LockedWrite> Writes(
-        TransactionPlan plan, Change stamp, Entry[] entries, TransactionDecision decision,
+        TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, TransactionDecision decision,
         Func<Key, HistoryRule?>? policyOf = null)
     {
         var updates = decision.Updates;
         if (updates.Any(update => !plan.MayWrite.Contains(update.Index)))
             throw new InvalidOperationException("A transaction writes only the keys that it has declared.");
-        if (stamp.Fingerprint == 0 || updates.Count == 0 || decision.Receipt.Length > Limits.ValueBytes)
+        if (stamp.Change.Fingerprint == 0 || updates.Count == 0 || decision.Receipt.Length > Limits.ValueBytes)
             return With(null, -1);
         var receipt = new Value(decision.Receipt, Value.Binary);
         var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
@@ -108,11 +108,11 @@ public static class TransactionRules
         Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(
             update => plan.Keys[update.Index],
             update => new LockedWrite(update.Value, update.Value is null ? 0 : update.Expiry.Milliseconds, new(
-                stamp.Id, entries[update.Index].Revision + 1, entries[update.Index].IsTombstone, stamp.Fingerprint,
-                SentBy: stamp.LastSentBy.Milliseconds)
+                stamp.Change.Id, entries[update.Index].Revision + 1, entries[update.Index].IsTombstone,
+                stamp.Change.Fingerprint, SentBy: stamp.LastSentBy.Milliseconds)
             {
-                ReturnedValue = stamp.Fingerprint != 0 || update.Receipt is not null,
-                Value = stamp.Fingerprint != 0 && kept is null ? null
+                ReturnedValue = stamp.Change.Fingerprint != 0 || update.Receipt is not null,
+                Value = stamp.Change.Fingerprint != 0 && kept is null ? null
                     : update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
             })
             {

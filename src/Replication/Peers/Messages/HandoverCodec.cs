@@ -141,8 +141,12 @@ internal static class HandoverCodec
         to.Flag(result.MayPass);
     }
 
-    public static VoterChangeResult ReadResult(ref ByteReader from) => new(
-        ReadNodes(ref from), from.Flag(), from.Reason() is { Length: > 0 } refusal ? refusal : null, from.Flag());
+    public static VoterChangeResult ReadResult(ref ByteReader from)
+    {
+        var (voters, isDone, refusal) = (ReadNodes(ref from), from.Flag(), from.Reason());
+        var isUndecided = UndecidedVoterChange.IsReportedBy(refusal);
+        return new(voters, isDone, refusal is "" ? null : refusal, from.Flag(), isUndecided);
+    }
 
     private static void Write(ByteWriter to, Request.Seal seal)
     {

@@ -100,8 +100,8 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 
     private string? ProblemOf(PeerRequest.Forward forward) =>
         Check("deadline", forward.Deadline, LastTime)
-        ?? Check("expiry", forward.Change?.Expiry.Milliseconds ?? 0, LastTime)
-        ?? ProblemOf(forward.Change?.Fence);
+        ?? Check("expiry", (forward.Request as Dispatch)?.Change.Expiry.Milliseconds ?? 0, LastTime)
+        ?? ProblemOf(forward.Request?.Fence);
 
     private string? ProblemOf(Fence? fence) =>
         fence is null ? null : Counter(fence.Counter) ?? Check("time", fence.Mark.Milliseconds, LastTime);

@@ -66,7 +66,7 @@ internal static class OutcomeCodec
     private static WriteResult ReadFailure(ref ByteReader from, byte kind)
     {
         var outcome = OutcomeTable.FromWire(kind) ?? throw new CodecException($"Write result kind {kind} is unknown.");
-        return ReleasedTexts.FromOlderPeer(outcome.ToResult(
+        return ReleasedTexts.FromPeer(outcome.ToResult(
             outcome.Carries == Carries.Revision ? from.Number() : null,
             outcome.Carries == Carries.Reason ? from.Reason() : null));
     }

@@ -200,9 +200,9 @@ public abstract record PeerRequest
     public sealed record ChangeVoters(VoterChange? Change) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Forwards an operation to the owner of its key.</summary>
-    /// <param name="Change">The change to apply; null for a linearizable read.</param>
+    /// <param name="Request">The change to apply, or the lookup of its outcome; null for a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public sealed record Forward(Key Key, Change? Change, long Deadline) : ForOwner(Key, Deadline);
+    public sealed record Forward(Key Key, IForwardable? Request, long Deadline) : ForOwner(Key, Deadline);
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
     /// <param name="Step">The step to apply to the key; null to read its chosen entry.</param>

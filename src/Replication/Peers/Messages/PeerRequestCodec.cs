@@ -50,10 +50,10 @@ internal static class PeerRequestCodec
                 HandoverCodec.Write(to, m);
                 break;
             case PeerRequest.Forward m:
-                to.Byte((byte)(m.Change is null ? Kind.ForwardedRead : Kind.ForwardedChange));
+                to.Byte((byte)(m.Request is null ? Kind.ForwardedRead : Kind.ForwardedChange));
                 EntryCodec.Write(to, m.Key);
                 to.Number(m.Deadline);
-                if (m.Change is { } change) ChangeCodec.Write(to, change);
+                if (m.Request is { } forwarded) ChangeCodec.Write(to, forwarded);
                 break;
             case PeerRequest.ForwardStep m:
                 to.Byte((byte)Kind.Step);

@@ -22,5 +22,6 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
 /// </param>
 /// <param name="Refusal">Why the change has not begun or its outcome is unknown, and what to do.</param>
 /// <param name="MayPass">Whether the same request may succeed later, for example once a node is up.</param>
+/// <param name="IsUndecided">Whether the change may still take effect, despite the refusal.</param>
 public sealed record VoterChangeResult(
-    NodeSet Voters, bool IsDone = false, string? Refusal = null, bool MayPass = false);
+    NodeSet Voters, bool IsDone = false, string? Refusal = null, bool MayPass = false, bool IsUndecided = false);

@@ -132,8 +132,8 @@ internal static class HistoryScenarios
     private static void AStaleChangeTrimsNothing(TransactionScript s)
     {
         s.Keep("", 1);
-        var stale = s.Do(s.B, host => host.Cluster.WithPolicyAsync(
-            s.X, Change.Set(s.World.NewId(), Attempt.ValueOf(4)), host.Cluster.Clock.Deadline).AsTask());
+        var put = new ChangeAttempt(Change.Set(s.World.NewId(), Attempt.ValueOf(4)));
+        var stale = s.Do(s.B, host => host.Cluster.WithPolicyAsync(s.X, put, host.Cluster.Clock.Deadline).AsTask());
         s.Keep("", 5);
         s.PutAll(s.X, 1, 2, 3);
         s.Do(s.B, host => host.Proposers.ProposeAsync(s.X, stale, host.Cluster.Clock.Deadline));
@@ -300,7 +300,7 @@ internal static class HistoryScenarios
         {
             var create = new Change(s.World.NewId(), entry.IsDeleted ? null : entry.Value, Condition.Absent)
             {
-                SavedHistory = entry.History,
+                Options = new() { SavedHistory = entry.History },
             };
             s.Do(s.A, host => host.Store.ChangeAsync(entry.Key, create, default).AsTask());
         }

@@ -171,7 +171,7 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
         var (dice, most) = (world.Dice, world.Plan.Timing.Operation / 3);
-        if (request is PeerRequest.Forward { Change: not null } && !world.IsCalm && dice.Chance(world.Plan.GrainFails))
+        if (request is PeerRequest.Forward { Request: { } } && !world.IsCalm && dice.Chance(world.Plan.GrainFails))
         {
             process.Schedule(dice.Pick(0, dice.Around(most)), () => self.Answer(request, _ => { }));
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));

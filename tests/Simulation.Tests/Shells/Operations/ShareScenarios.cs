@@ -196,7 +196,7 @@ internal static class ShareScenarios
         var key = KeysOf(s, s.A)[0];
         var ballots = Enumerable.Range(0, 2 * Limits.AppliedChanges).Select(i =>
         {
-            var put = Change.Set(s.World.NewId(), Attempt.ValueOf(i)) with { IsBulk = true };
+            var put = Change.Set(s.World.NewId(), Attempt.ValueOf(i)) with { Options = ChangeOptions.Bulk };
             s.Do(s.A, host => host.Store.ChangeAsync(key, put, default).AsTask());
             s.Pass(5);
             return s.A.Disk.Content.Read(key)!.Accepted;

@@ -115,7 +115,8 @@ internal sealed class ShellClient(ShellWorld world, int number)
         var change = world.Dice.Chance(world.Plan.Building)
             ? Build(id, condition)
             : Change.Set(id, Attempt.ValueOf(++_value), condition);
-        return Expiring(change, ttl) with { Fingerprint = 7, IsBulk = _value % 2 == 0 };
+        var options = _value % 2 == 0 ? ChangeOptions.Bulk : ChangeOptions.None;
+        return Expiring(change, ttl) with { Fingerprint = 7, Options = options };
     }
 
     private long NewTtl()

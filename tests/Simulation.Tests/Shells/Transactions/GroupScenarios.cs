@@ -210,8 +210,9 @@ internal static class GroupScenarios
     private static void ApplicationsHaveTheirOwnGroups(TransactionScript s)
     {
         var (plain, other) = (s.Increment(), s.Increment() with { Keys = [Applications.Stored("shop", s.X)] });
-        var group = new TransactionGroup(new(plain, plain.Identity, default));
-        Expect(false, group.TryAdd(new(other, other.Identity, default)), "a key of an application joins");
-        Expect(true, group.TryAdd(new(other with { Keys = [s.Y] }, other.Identity, default)), "an ordinary key joins");
+        var group = new TransactionGroup(new(plain, new(plain.Identity), default));
+        Expect(false, group.TryAdd(new(other, new(other.Identity), default)), "a key of an application joins");
+        var ordinary = other with { Keys = [s.Y] };
+        Expect(true, group.TryAdd(new(ordinary, new(other.Identity), default)), "an ordinary key joins");
     }
 }

@@ -393,11 +393,8 @@ internal static class TransactionScenarios
     {
         private int _calls;
 
-        public async Task<Proposed> ProposeAsync(Key key, Change? change, Deadline deadline) => _calls++ == 0
+        public async Task<Proposed> ProposeAsync(Key key, KeyCommand? command, Deadline deadline) => _calls++ == 0
             ? new(new WriteResult.Unknown("It was lost."), (await real.ProposeAsync(key, null, deadline)).Entry)
-            : await real.ProposeAsync(key, change, deadline);
-
-        public Task<Proposed> StepAsync(Key key, LockStep lockStep, Deadline deadline) =>
-            real.StepAsync(key, lockStep, deadline);
+            : await real.ProposeAsync(key, command, deadline);
     }
 }

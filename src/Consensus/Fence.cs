@@ -1,4 +1,4 @@
-namespace OrleansKv;
+namespace OrleansKv.Consensus;
 
 /// <summary>
 /// Limits the ballots under which a change that was forwarded to its key's owner may be applied. If the owner does not
@@ -10,13 +10,7 @@ namespace OrleansKv;
 /// <param name="Mark">
 /// A lower bound for the time that is recorded with the change's id. It holds even if the clocks are wrong.
 /// </param>
-internal sealed record Fence(long Counter, long Epoch, UnixTime Mark)
+public sealed record Fence(long Counter, long Epoch, UnixTime Mark)
 {
-    /// <summary>
-    /// Whether the request only asks if the change was applied. The lookup runs under a ballot above the counter, so
-    /// the forwarded change cannot be applied afterward.
-    /// </summary>
-    public bool IsClosing { get; init; }
-
-    public bool Admits(long counter, long epoch) => !IsClosing && counter <= Counter && epoch == Epoch;
+    public bool Admits(long counter, long epoch) => counter <= Counter && epoch == Epoch;
 }

@@ -1,4 +1,4 @@
-namespace OrleansKv;
+namespace OrleansKv.Consensus;
 
 /// <summary>
 /// The version of a copy of the retry log, which lists recently retried changes so that a late first attempt is

@@ -1,0 +1,23 @@
+namespace OrleansKv.Consensus;
+
+/// <summary>One attempt at a client's change or transaction, with what the proposing node knows about it.</summary>
+public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.SentBy), Change.HistoryLoss)
+{
+    /// <summary>The fence of the <see cref="Dispatch"/> that carried the change; null: no limit.</summary>
+    public Fence? Fence { get; init; }
+
+    /// <summary>
+    /// Whether a node other than the key's owner proposes the change, to save a hop. If the key is contended, that
+    /// node forwards the change instead (rule R110).
+    /// </summary>
+    internal bool BypassesOwner { get; init; }
+
+    /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
+    internal UnixTime ProposedAt { get; init; } = new(Change.AsOf);
+
+    /// <summary>The version of the retry log in which the change was looked up (rule R105); null: it was not.</summary>
+    internal LogVersion? Log { get; init; }
+
+    /// <summary>The revision up to which no attempt of this retry was applied (rule R108); 0: not known.</summary>
+    internal long AbsentUpTo { get; init; }
+}
