@@ -9,7 +9,9 @@ namespace OrleansKv;
 internal static class OutcomeTable
 {
     /// <summary>The result of a change or a transaction that waited for a lock until its deadline.</summary>
-    public static readonly NotApplied LockedTooLong = new(ReleasedTexts.LockedTooLong) { Cause = Cause.LockedTooLong };
+    /// <remarks>Peers send this cause only as text, so the text must not change.</remarks>
+    public static readonly NotApplied LockedTooLong =
+        new("Transactions kept the key locked for too long.") { Cause = Cause.LockedTooLong };
 
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice =

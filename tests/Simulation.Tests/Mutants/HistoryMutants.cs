@@ -65,7 +65,7 @@ internal static class HistoryMutants
         Wrong("new policies trim no idle key", "AnEndedPolicyTakesItsHistories",
             new(typeof(Expirer), "Step", "_walk.Restart();", "")),
         Wrong("a purge does not wait for a lock", "APurgeWaitsForALock",
-            new(typeof(Batch), "Trim", "Entry.Lock is not null", "trim.Now < 0")),
+            new(typeof(Batch), "Trim", "Entry.Lock is not null", "Counter < 0")),
         Wrong("a getdel keeps its value", "TakesKeepNoValue",
             new(typeof(Batch), "Write", "attempt.HistoryLoss",
                 "change.Kind == ChangeKind.GetAndDelete ? HistoryCut.None : attempt.HistoryLoss")),

@@ -18,14 +18,12 @@ internal static partial class ReleasedTexts
     /// <summary>The advice that nodes up to 0.8 add to an unknown outcome over HTTP.</summary>
     public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
 
-    /// <summary>The reason by which nodes of every version report <see cref="Cause.LockedTooLong"/> to peers.</summary>
-    public const string LockedTooLong = "Transactions kept the key locked for too long.";
-
     /// <summary>Adds the typed cause to a peer's result that has only a reason text.</summary>
     public static WriteResult FromPeer(WriteResult result) => result switch
     {
         WriteResult.Unknown(Forgotten) unknown => unknown with { IsForgotten = true },
-        WriteResult.NotApplied(LockedTooLong) => OutcomeTable.LockedTooLong,
+        WriteResult.NotApplied(var reason) when reason == OutcomeTable.LockedTooLong.Reason =>
+            OutcomeTable.LockedTooLong,
         _ => result,
     };
 
