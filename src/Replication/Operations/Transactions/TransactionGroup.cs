@@ -36,7 +36,7 @@ internal sealed class TransactionGroup
         // System and ordinary keys have different clear epochs, but a group's locks must share one (rule R90).
         if (plan.Keys[0].IsSystem != Keys[0].IsSystem) return false;
         // A retry of a member waits for the next group, where it finds the stored result in a chosen entry.
-        if (Members.Exists(member => member.Stamp.Id == next.Stamp.Id)) return false;
+        if (Members.Exists(member => member.Stamp.Change.Id == next.Stamp.Change.Id)) return false;
         // Bound the writers per key: every operation id must be chosen before it is dropped (rules R13 and R70).
         if (plan.MayWrite.Any(i => _writers.GetValueOrDefault(plan.Keys[i]) == Limits.BatchChanges)) return false;
         if (Keys.Count + plan.Keys.Count(key => !_writers.ContainsKey(key)) > Limits.SmallTransactionKeys) return false;
