@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using OrleansKv.Hosting.Options;
 using OrleansKv.TestKit.Processes;
+using Xunit.Sdk;
 
 namespace OrleansKv.Cluster.Tests.Support;
 
@@ -58,15 +60,38 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <returns>How long the silos of the other nodes took to continue without that of this node.</returns>
     public Task<TimeSpan> EvictedAsync(string node) => LocalCluster.SeeSilosAsync(2, _nodes.AllBut(this[node]));
 
-    /// <returns>How long it took until all nodes had silos, which see each other.</returns>
-    public Task<TimeSpan> WholeAsync() => LocalCluster.SeeSilosAsync(3, _nodes.Nodes);
+    /// <summary>Waits until all nodes are ready and have silos, which see each other.</summary>
+    /// <returns>How long it took.</returns>
+    public async Task<TimeSpan> WholeAsync()
+    {
+        var watch = Stopwatch.StartNew();
+        await _nodes.JoinedAsync();
+        await LocalCluster.SeeSilosAsync(3, _nodes.Nodes);
+        return watch.Elapsed;
+    }
 
     public Task<MembershipRow?> LatestAsync(string node) => MembershipRows.LatestAsync(Membership, node);
 
-    public async Task<int> PutAsync(string node, string key, string text) =>
-        (await this[node].Client.PutTextAsync(key, text)).Status;
+    /// <summary>Stores a text. If that fails, so does the test, with the response and the nodes' logs.</summary>
+    /// <returns>The status: 201 for a new key, and otherwise 200.</returns>
+    public async Task<int> PutAsync(string node, string key, string text)
+    {
+        var answer = await this[node].Client.PutTextAsync(key, text);
+        return answer.IsSuccess ? answer.Status : throw Failure($"PUT {key} at {node}", answer);
+    }
 
-    public Task<string?> GetAsync(string node, string key) => this[node].Client.GetTextAsync(key);
+    /// <summary>Reads a text. If that fails, so does the test, with the response and the nodes' logs.</summary>
+    /// <returns>Null if the key is absent.</returns>
+    public async Task<string?> GetAsync(string node, string key)
+    {
+        var answer = await this[node].Client.GetAsync($"{key}?raw");
+        return answer.Status switch
+        {
+            200 => answer.Body,
+            404 => null,
+            _ => throw Failure($"GET {key} at {node}", answer),
+        };
+    }
 
     /// <returns>The exit code and the answer of the sample client.</returns>
     public async Task<(int Code, string Answer)> ClientAsync(params string[] arguments)
@@ -84,6 +109,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
         Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
         await _nodes.DisposeAsync();
     }
+
+    private XunitException Failure(string request, Answer answer) =>
+        new($"{request} failed with status {answer.Status}: {answer.Body}\n{_nodes.Log}");
 }
 
 /// <summary>One cluster for the tests that do not damage it; its membership is in a SQLite file.</summary>

@@ -117,6 +117,10 @@ public sealed class LocalCluster : IAsyncDisposable
     }
 
     /// <summary>Each of these nodes sees this many silos, as the share of the keys that it owns shows.</summary>
+    /// <remarks>
+    /// While no silo is active, all voters own keys, even before they are ready. So after all nodes have been started,
+    /// wait for <see cref="JoinedAsync"/> first.
+    /// </remarks>
     /// <returns>How long it took.</returns>
     public static Task<TimeSpan> SeeSilosAsync(int count, IReadOnlyList<Node> nodes) =>
         Poll.UntilAsync(
@@ -124,7 +128,7 @@ public sealed class LocalCluster : IAsyncDisposable
             async () => (await Task.WhenAll(nodes.Select(OwnedShareAsync)))
                 .All(share => Math.Abs(share - (1.0 / count)) < 0.05));
 
-    /// <returns>NaN while the node has no silo.</returns>
+    /// <returns>NaN if the node does not answer, or runs without a silo.</returns>
     private static async Task<double> OwnedShareAsync(Node node)
     {
         var answer = await node.Client.GetAsync("/_/cluster");
