@@ -8,8 +8,8 @@ namespace OrleansKv.Replication.Operations;
 /// </summary>
 public sealed class ChangeGate(ClusterContext cluster)
 {
-    /// <summary>Milliseconds between two checks whether all changes in progress have finished.</summary>
-    private const int DrainPause = 5;
+    /// <summary>Milliseconds between two checks of a condition that the gate waits for.</summary>
+    private const int CheckPause = 5;
 
     private int _count;
     private volatile Drain? _drain;
@@ -24,9 +24,11 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// <summary>Why no change of any kind may begin now; null if one may. Read after <see cref="Enter"/>.</summary>
     internal WriteResult? WriteRefusal => cluster.Refusals.NotServing is { } outside ? outside
         : cluster.Pauses.HasResumed ? Refusals.Resumed
-        : AwaitsClear && cluster.Node.HasVote ? new($"{cluster.Self} must first finish an interrupted clear.")
+        : MustFinishClear ? new($"{cluster.Self} must first finish an interrupted clear.")
         : IsDraining ? new($"{cluster.Self} is being removed from the cluster: use another node.")
         : null;
+
+    private bool MustFinishClear => AwaitsClear && cluster.Node.HasVote;
 
     private bool IsDraining => _drain is var (epoch, until)
         && epoch == cluster.Terms.ConfigurationEpoch && !cluster.Clock.IsPast(until);
@@ -34,6 +36,19 @@ public sealed class ChangeGate(ClusterContext cluster)
     internal void Enter() => Interlocked.Increment(ref _count);
 
     internal void Leave() => Interlocked.Decrement(ref _count);
+
+    /// <summary>
+    /// Returns <see cref="WriteRefusal"/>, after waiting up to one round for an interrupted clear to finish. A node
+    /// reports that it is ready as soon as it has a majority, and only then can it finish the clear.
+    /// </summary>
+    internal async ValueTask<WriteResult?> CheckAsync(Deadline deadline)
+    {
+        if (!MustFinishClear) return WriteRefusal;
+        var end = deadline.NotAfter(cluster.Clock.RoundEnd);
+        while (MustFinishClear && cluster.Replicas.ReachesMajority && !cluster.Clock.IsPast(end))
+            await cluster.Clock.PauseAsync(CheckPause, CancellationToken.None);
+        return WriteRefusal ?? (cluster.Clock.IsPast(deadline) ? Refusals.TooLate : null);
+    }
 
     /// <summary>
     /// Refuses new writes and waits for those in progress, before this node is removed. The refusal lasts until the
@@ -45,7 +60,7 @@ public sealed class ChangeGate(ClusterContext cluster)
         var end = cluster.Clock.RoundEnd;
         Interlocked.Exchange(ref _drain, new(configurationEpoch, new(end.Milliseconds + cluster.Timing.Round)));
         while (Volatile.Read(ref _count) > 0 && !cluster.Clock.IsPast(end))
-            await cluster.Clock.PauseAsync(DrainPause, CancellationToken.None);
+            await cluster.Clock.PauseAsync(CheckPause, CancellationToken.None);
     }
 
     private sealed record Drain(long ConfigurationEpoch, Deadline Until);

@@ -74,8 +74,8 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+            if (await _gate.CheckAsync(end) is { } refusal) return result = refusal;
 
             // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter) now,
             // before queues and forwarding make it stale. Batch.Decide needs the time to tell whether the key would
@@ -105,8 +105,8 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (plan.MayWrite.Count > 0 && _gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+            if (plan.MayWrite.Count > 0 && await _gate.CheckAsync(end) is { } refusal) return result = refusal;
             return result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
         }
         finally
@@ -192,7 +192,7 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            return result = _gate.WriteRefusal
+            return result = await _gate.CheckAsync(deadline)
                 ?? await _parts.Clearing.RunAsync(revisionFloor, epoch, deadline, cancellationToken)
                     .WaitAsync(cancellationToken);
         }

@@ -71,6 +71,8 @@ internal static class StrandedMutants
             typeof(KeyProposer), "RefusalOf", "_cluster.Pauses.HasResumed", "_cluster.Clock.Now < 0")),
         Wrong("a node serves before it has finished its clear", "ARestartFinishesAClearFirst",
             new Edit(typeof(BackgroundWork), "BackgroundWork", "_settler.CheckForInterruptedClear();", "")),
+        Wrong("a ready node rejects a put while it finishes its clear", "AReadyNodeDelaysAPutUntilItsClearIsFinished",
+            new Edit(typeof(ChangeGate), "CheckAsync", "if (!MustFinishClear)", "if (MustFinishClear)")),
         Wrong("a cancel succeeds without a write", "ACanceledExchangeStaysCanceled", new Edit(
             typeof(VoterChanges), "CancelAsync", "await ConfirmUnchangedAsync(mine)", "new(mine.Current, true)")),
         Wrong("an existing voter is added without a write", "AVoterThatWasAddedAgainStays",

@@ -20,7 +20,7 @@ internal static class ControlKeyScenarios
         (3, ACanceledExchangeStaysCanceled), (3, AVoterThatWasAddedAgainStays), (2, AStrandedAdditionBlocksNoNewDisk),
         (3, ASlowPolicyLosesToALaterOne), (3, APausedNodeDropsItsCommands), (1, ARestartFinishesAClearFirst),
         (3, AClearThatAListingShowedIsFinal), (3, ARefusalDoesNotHideAProposal), (3, APauseDoesNotHideAProposal),
-        (3, AnUnansweredReplacementIsUnknown),
+        (3, AnUnansweredReplacementIsUnknown), (3, AReadyNodeDelaysAPutUntilItsClearIsFinished),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -136,6 +136,26 @@ internal static class ControlKeyScenarios
         stage.Expect('A', X, result is WriteResult.Committed ? 2 : null);
         result = stage.Ask('A', host => host.Store.ChangeAsync(X, put, default).AsTask());
         Expect(true, result is WriteResult.Committed, $"a put after the clear ends as {result}");
+    }
+
+    /// <summary>A majority has installed the clear, but C has only its target when all nodes crash.</summary>
+    private static void AReadyNodeDelaysAPutUntilItsClearIsFinished(Stage stage)
+    {
+        var key = ControlKeys.ClearTarget;
+        var term = new Ballot(1000, stage['A'].Id, 1, 0);
+        stage.World.HidesChanges = true;
+        stage.Deliver(new Request.Prepare(key, 0, term), "ABC");
+        stage.Deliver(new Request.Accept(key, 0, term.Next(), new(0, 1, Value.FromJson(2), 0, 0, [])), "ABC");
+        stage.Deliver(new Request.InstallEpoch(2), "AB");
+        stage.Crash("ABC");
+        stage.World.HidesChanges = false;
+        stage.Start("ABC");
+        stage.Until("C is ready", () => stage['C'].Host!.IsReady);
+        var put = Change.Set(stage.World.NewId(), Attempt.ValueOf(2));
+        var result = stage.Ask('C', host => host.Store.ChangeAsync(X, put, default).AsTask());
+        Expect(true, result is WriteResult.Committed, $"a put at a ready node ends as {result}");
+        stage.Pass(Stranding.AWhile);
+        stage.Expect('A', X, 2);
     }
 
     /// <summary>The commands have waited in A's sockets, or between their own steps, while A was paused.</summary>
