@@ -46,6 +46,28 @@ public sealed class PutTests : ApiTest
         (await PutAsync("/k", new string('[', 500_000))).IsProblem(400, "bad-request");
     }
 
+    [Theory]
+    [InlineData("PUT", "/k", "{\"value\":", 1010)]
+    [InlineData("POST", "/_/batch", "{\"operations\":[{\"value\":", 1025)]
+    public async Task A_rejected_body_is_either_nested_too_deeply_or_not_JSON(
+        string method, string target, string start, int position)
+    {
+        var deepest = start + new string('[', 1000);
+        Assert.Equal(
+            $"A value in the JSON body is nested deeper than 1,000 levels, at line 1, byte {position}.",
+            await DetailAsync(deepest + "[x"));
+        Assert.StartsWith(
+            $"The body is not JSON, at line 1, byte {position}: 'x' is an invalid start of a value. Send {{",
+            await DetailAsync(deepest + "x"));
+        Assert.InRange((await DetailAsync(start + new string('t', 10_000))).Length, 50, 300);
+
+        async Task<string> DetailAsync(string body)
+        {
+            using var content = new StringContent(body, null, "application/json");
+            return (await Node.SendAsync(method, target, content)).IsProblem(400, "bad-request");
+        }
+    }
+
     /// <summary>Half of a surrogate pair is valid in the grammar of JSON, although it is not valid Unicode.</summary>
     [Theory]
     [InlineData("\"\\ud83d\"")]

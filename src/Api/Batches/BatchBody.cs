@@ -62,9 +62,7 @@ internal sealed record BatchBody(string Noun, string[] Names, string Shape)
         }
         catch (JsonException error)
         {
-            return Problems.BadRequest(
-                $"The body is not JSON, or a value in it is nested deeper than {ValueJson.Depth:N0} levels, "
-                + $"at line {error.LineNumber + 1}, byte {error.BytePositionInLine + 1}. {Shape}");
+            return JsonText.ProblemOf(error, body, Shape);
         }
     }
 

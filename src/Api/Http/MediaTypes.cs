@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.Net.Http.Headers;
 
@@ -93,6 +94,33 @@ internal static class JsonText
         return Utf8.IsValid(body)
             ? null
             : Problems.BadRequest($"The JSON body is not UTF-8, at byte {FirstInvalid(body)}: send it as UTF-8.");
+    }
+
+    /// <summary>Describes why a reader rejected a body: its syntax is wrong, or it is nested too deeply.</summary>
+    /// <param name="shape">An example of a valid body, as a sentence.</param>
+    public static Problem ProblemOf(JsonException error, ReadOnlySpan<byte> body, string shape)
+    {
+        var place = $"line {error.LineNumber + 1}, byte {error.BytePositionInLine + 1}";
+        return Problems.BadRequest(IsSyntaxError(error, body)
+            ? $"The body is not JSON, at {place}: {Quoted.Short(JsonErrors.Reason(error))}. {shape}"
+            : $"A value in the JSON body is nested deeper than {ValueJson.Depth:N0} levels, at {place}.");
+    }
+
+    /// <summary>Whether a reader without a depth limit fails at the same position.</summary>
+    private static bool IsSyntaxError(JsonException error, ReadOnlySpan<byte> body)
+    {
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = int.MaxValue });
+        try
+        {
+            reader.Read();
+            reader.Skip();
+            reader.Read(); // Detects text after the value.
+            return false;
+        }
+        catch (JsonException syntax)
+        {
+            return syntax.LineNumber == error.LineNumber && syntax.BytePositionInLine == error.BytePositionInLine;
+        }
     }
 
     private static int FirstInvalid(ReadOnlySpan<byte> body)

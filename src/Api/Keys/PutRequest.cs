@@ -68,9 +68,7 @@ internal static class Envelope
         }
         catch (JsonException error)
         {
-            return Problems.BadRequest(
-                $"The body is not JSON, or its value is nested deeper than {ValueJson.Depth:N0} levels, at "
-                + $"line {error.LineNumber + 1}, byte {error.BytePositionInLine + 1}. {Shape}");
+            return JsonText.ProblemOf(error, body, Shape);
         }
     }
 
