@@ -84,6 +84,18 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task The_skip_link_focuses_the_content_and_keeps_the_view()
+    {
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
+        await page.SeesAsync("button", "New key");
+        await page.RunAsync("document.querySelector('.skip').focus()");
+        await page.ClickAsync(".skip");
+        await page.SeesAsync("main:focus");
+        Assert.Equal("#/keys", await page.EvaluateAsync("location.hash"));
+        await page.SeesAsync("button", "New key");
+    }
+
+    [ChromiumFact]
     public async Task A_JSON_file_is_stored_as_it_is()
     {
         const string Json = """{"value": 5}""";

@@ -81,6 +81,11 @@ async function signInAndReload() {
   if (await signIn(null, authorization().Authorization)) location.reload();
 }
 
+// The fragment of the address selects the view, so the skip link must not change it.
+document.querySelector('.skip').addEventListener('click', event => {
+  event.preventDefault();
+  main.focus();
+});
 addEventListener('hashchange', async () => {
   if (hasUnsavedEdit() && !await mayLeave()) {
     // A change of the address, as by the Back button, cannot be prevented but only undone.
