@@ -88,9 +88,8 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     {
         await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
         await page.SeesAsync("button", "New key");
-        await page.RunAsync("document.querySelector('.skip').focus()");
-        await page.ClickAsync(".skip");
-        await page.SeesAsync("main:focus");
+        await page.RunAsync("document.querySelector('.skip').click()");
+        Assert.Equal("main", await page.EvaluateAsync("document.activeElement.id"));
         Assert.Equal("#/keys", await page.EvaluateAsync("location.hash"));
         await page.SeesAsync("button", "New key");
     }
