@@ -74,8 +74,9 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (_gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+            if (_gate.MustFinishClear) change = change.After(await _gate.WaitForClearAsync(end));
+            if (RefusalOfWrite(end) is { } refusal) return result = refusal;
 
             // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter) now,
             // before queues and forwarding make it stale. Batch.Decide needs the time to tell whether the key would
@@ -105,8 +106,13 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            if (plan.MayWrite.Count > 0 && _gate.WriteRefusal is { } refusal) return result = refusal;
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+            if (plan.MayWrite.Count > 0)
+            {
+                if (_gate.MustFinishClear)
+                    plan = plan with { Identity = plan.Identity.After(await _gate.WaitForClearAsync(end)) };
+                if (RefusalOfWrite(end) is { } refusal) return result = refusal;
+            }
             return result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
         }
         finally
@@ -192,7 +198,8 @@ public sealed class NodeStore : INodeStore
         _gate.Enter();
         try
         {
-            return result = _gate.WriteRefusal
+            if (_gate.MustFinishClear) await _gate.WaitForClearAsync(deadline);
+            return result = RefusalOfWrite(deadline)
                 ?? await _parts.Clearing.RunAsync(revisionFloor, epoch, deadline, cancellationToken)
                     .WaitAsync(cancellationToken);
         }
@@ -202,6 +209,9 @@ public sealed class NodeStore : INodeStore
             Metrics?.Cleared(result, start);
         }
     }
+
+    private WriteResult? RefusalOfWrite(Deadline deadline) =>
+        _gate.WriteRefusal ?? (_cluster.Clock.IsPast(deadline) ? Refusals.TooLate : null);
 
     /// <summary>The deadline of an operation, or that of its client if it is earlier; null if it has passed.</summary>
     private Deadline? DeadlineBy(UnixTime client) => client.IsNone
