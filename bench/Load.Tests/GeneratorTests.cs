@@ -58,16 +58,16 @@ public class GeneratorTests
     }
 
     [Fact]
-    public async Task Servers_that_refuse_requests_after_a_pause_settle_before_they_are_measured()
+    public async Task Servers_that_refuse_requests_after_a_pause_recover_before_they_are_measured()
     {
         using var server = new StallingServer(stallAfter: int.MaxValue, TimeSpan.Zero, refusals: 3_000);
         var generator = new Generator(new([server.Address], Protocol.Plain), Workload.Puts(10));
         var (window, patience) = (TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(60));
-        Assert.True(await generator.SettleAsync(clients: 2, window, patience));
+        Assert.True(await generator.WaitForRecoveryAsync(clients: 2, window, patience));
         Assert.Equal(0, (await generator.ClosedAsync(clients: 2, window)).Errors);
 
         var dead = new Generator(new([Nobody()], Protocol.Plain), Workload.Puts(10));
-        Assert.False(await dead.SettleAsync(clients: 1, window, within: window));
+        Assert.False(await dead.WaitForRecoveryAsync(clients: 1, window, within: window));
     }
 
     private static IPEndPoint Nobody()

@@ -32,7 +32,7 @@ public sealed class Generator(LoadTarget target, Workload workload)
     /// pause, nodes suspect each other and refuse changes for seconds.
     /// </summary>
     /// <returns>Whether they serve within the time.</returns>
-    public async Task<bool> SettleAsync(int clients, TimeSpan window, TimeSpan within)
+    public async Task<bool> WaitForRecoveryAsync(int clients, TimeSpan window, TimeSpan within)
     {
         var start = Stopwatch.GetTimestamp();
         while ((await ClosedAsync(clients, window)).Errors > 0)

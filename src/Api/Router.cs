@@ -11,7 +11,7 @@ namespace OrleansKv.Api;
 /// </summary>
 internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, StoreEngine engine, ILoggerFactory logs)
 {
-    private static readonly DoorRules Rules = new() { HasNodeLimits = true };
+    private static readonly FrontEndRules Rules = new() { HasNodeLimits = true };
 
     private readonly ILogger _log = logs.CreateLogger("OrleansKv.Api");
 

@@ -280,7 +280,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         using var onCancel = cancellation.UnsafeRegister(Cancel, stop);
         using var watched = gateways.WatchCall(expected, stop);
         IsInAttempt.Value = true;
-        StoreContext.Enter(); // a program's own Orleans client may lack the filter
+        StoreContext.KeepOnlyTrace(); // a program's own Orleans client may lack the filter
         try
         {
             var reply = await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false);

@@ -58,7 +58,8 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
 
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (_isOfStore) StoreContext.Enter(); // also for Orleans' own calls, such as the one that cancels another
+        if (_isOfStore)
+            StoreContext.KeepOnlyTrace(); // also for Orleans' own calls, such as the one that cancels another
         var handled = context.Grain switch
         {
             IKeyGrain or IStoreGrain => GrainAttempts.IsAttempt ? null : RetryAsync(context),

@@ -106,7 +106,7 @@ internal sealed class PreparedTransaction
 
     /// <summary>Returns the answer, or an unknown outcome if an earlier attempt may still commit.</summary>
     /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>
-    public TransactionResult Settled(TransactionResult answer, string? lost) =>
+    public TransactionResult OrUnknown(TransactionResult answer, string? lost) =>
         lost is not null && IsLeftOpenBy(answer)
             ? Failed(new WriteResult.Unknown($"{lost}; the retry changed nothing"))
             : answer;

@@ -151,14 +151,14 @@ public static class Acceptor
     /// division are replaced by one promise for all keys, the seal. If both divisions counted, a key could have two
     /// owners (rule R78).
     /// </summary>
-    private static ReplicaState Divided(ReplicaState state, NodeSet voters) =>
+    private static ReplicaState WithSharesFor(ReplicaState state, NodeSet voters) =>
         state.Shares.Terms.IsEmpty || state.Shares.Voters == voters
             ? state
             : state with { Seal = Ballot.Max(state.Seal, state.Shares.Highest.Seal()), Shares = SharePromises.None };
 
     private static Step OnPrepareShare(ReplicaState before, Register? row, Request.PrepareShare m)
     {
-        var state = Divided(before, m.Voters);
+        var state = WithSharesFor(before, m.Voters);
         var promised = Ballot.Max(Ballot.Max(state.Floor.Ballot, state.Seal), state.Shares.Of(m.Ballot.Node));
 
         // Like the prepare of one key, this one must not be below anything promised for keys without a row (R56).

@@ -17,7 +17,7 @@ public sealed record ClusterConfiguration(
     /// Whether this is a disk replacement that a release below feature level 3 began. One node decided those, without
     /// consensus.
     /// </summary>
-    public bool IsOfOlderProgram { get; init; }
+    public bool IsLegacyReplacement { get; init; }
 
     public bool IsJoint => !Next.IsEmpty;
 
@@ -87,7 +87,7 @@ public sealed record ClusterConfiguration(
     public bool Equals(ClusterConfiguration? other) =>
         other is not null && ClusterId == other.ClusterId && ConfigurationEpoch == other.ConfigurationEpoch
         && Voters.AsSpan().SequenceEqual(other.Voters.AsSpan()) && Next.AsSpan().SequenceEqual(other.Next.AsSpan())
-        && IsOfOlderProgram == other.IsOfOlderProgram;
+        && IsLegacyReplacement == other.IsLegacyReplacement;
 
     public override int GetHashCode() => HashCode.Combine(ClusterId, ConfigurationEpoch);
 

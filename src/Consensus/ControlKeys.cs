@@ -21,7 +21,7 @@ public static class ControlKeys
     /// </summary>
     public static Key SuccessorOf(ClusterConfiguration current) => Of($"{SuccessorPrefix}{current.ConfigurationEpoch}");
 
-    public static bool Contain(Key key) => key.IsVital
+    public static bool Contain(Key key) => key.IsClusterMetadata
         && (key == ClearTarget || key == Tokens || key == HistoryPolicies
             || key.Text.StartsWith(SuccessorPrefix, StringComparison.Ordinal));
 

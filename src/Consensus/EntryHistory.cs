@@ -72,7 +72,7 @@ public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
     {
         var rule = ReadRule(ref from);
         var cut = (HistoryCut)from.Byte();
-        if (cut > HistoryCut.FullDisk) throw new CodecException($"{(int)cut} is no reason to cut a history.");
+        if (cut > HistoryCut.FullDisk) throw new CodecException($"A history has unknown cut reason {(int)cut}.");
         var dropped = RevisionStamp.Read(ref from);
         var current = RevisionStamp.Read(ref from);
         var past = PastRevisions.Read(ref from, current.Revision);

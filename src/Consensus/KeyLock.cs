@@ -41,7 +41,7 @@ public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision
     public Key SlotKey => Key.TryCreateAny(
         string.Create(CultureInfo.InvariantCulture, $"{SlotPrefix}{Node}/{Slot}"), out var key, out _)
         ? key
-        : throw new InvalidOperationException("The name of a slot is a key.");
+        : throw new InvalidOperationException("A slot's name is not a valid key.");
 
     /// <summary>Parses the name of a key that holds commit records.</summary>
     /// <returns>The slot, at revision 0; null for any other key.</returns>

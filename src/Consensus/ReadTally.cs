@@ -64,11 +64,11 @@ public sealed class ReadTally(Quorum quorum)
         if (Verdict == ReadVerdict.Chosen || _offered is not (var ballot, { } entry) || _promises is null) return;
 
         // A higher term needs the promises of a majority. If a majority has made none, it has chosen nothing (R123).
-        var loyal = default(NodeSet);
+        var confirming = default(NodeSet);
         foreach (var (from, promised) in _promises)
             if (promised.Term <= ballot.Term)
-                loyal = loyal.With(from);
-        if (quorum.IsMet(loyal))
+                confirming = confirming.With(from);
+        if (quorum.IsMet(confirming))
         {
             Verdict = ReadVerdict.Chosen;
             Entry = entry;

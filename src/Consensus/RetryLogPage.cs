@@ -85,7 +85,7 @@ internal sealed class RetryLogPage
     }
 
     /// <summary>Encodes retry notes for appending to the log's head.</summary>
-    public static Value Appendix(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes);
+    public static Value EncodeForAppend(IReadOnlyList<RetryNote> notes) => Encode(new(notes.Count * NoteBytes), notes);
 
     public IEnumerable<RetryNote> NotesFrom(int first) => Enumerable.Range(first, Count - first).Select(NoteAt);
 

@@ -14,7 +14,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     /// <summary>
     /// Whether this node's replica has stored the last accept, or will refuse every claim of the key.
     /// </summary>
-    private bool _isSettled = true;
+    private bool _mayEnd = true;
     private bool _isGivenUp;
 
     public Ballot Term => term;
@@ -60,16 +60,16 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     {
         if (_isGivenUp) return;
         _isGivenUp = true;
-        share.AddUnsettled();
+        share.AddGivenUp();
 
         // Until this node's replica has the last accept, the next claim would build on a stale row (rule R127).
-        if (_isSettled) share.End(key);
+        if (_mayEnd) share.End(key);
     }
 
     internal void Sent(long round)
     {
         Invariant.Check(!_isGivenUp, "nothing is sent under a claim that was given up (R127)");
-        (_rounds, _isSettled) = ((_rounds.First == 0 ? round : _rounds.First, round), false);
+        (_rounds, _mayEnd) = ((_rounds.First == 0 ? round : _rounds.First, round), false);
     }
 
     /// <summary>
@@ -79,8 +79,8 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     {
         var isOutranked = reply is Reply.Rejected rejected && rejected.Promised.Outranks(term);
         if (isOutranked && round == _rounds.First) share.IsDoubted = true;
-        if (_isSettled || from != term.Node || round != _rounds.Last) return;
-        _isSettled = reply is Reply.Acceptance || isOutranked;
-        if (_isSettled && _isGivenUp) share.End(key);
+        if (_mayEnd || from != term.Node || round != _rounds.Last) return;
+        _mayEnd = reply is Reply.Acceptance || isOutranked;
+        if (_mayEnd && _isGivenUp) share.End(key);
     }
 }

@@ -38,7 +38,7 @@ public sealed class SharePromises : IEquatable<SharePromises>
     /// </summary>
     /// <param name="hasValue">Whether the key has a value at this replica.</param>
     public Ballot Of(Key key, bool hasValue) =>
-        Terms.IsEmpty || key.IsVital || Rendezvous.Owner(key.Text, _nodes) is not { } owner
+        Terms.IsEmpty || key.IsClusterMetadata || Rendezvous.Owner(key.Text, _nodes) is not { } owner
         || (hasValue && !Whole.Contains(owner))
             ? Ballot.None
             : Of(owner);

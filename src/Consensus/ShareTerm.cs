@@ -15,7 +15,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     /// The limit on abandoned claims whose last accept this node's replica has not stored. Most of those accepts will
     /// never arrive, so at the limit a new term is needed.
     /// </summary>
-    private const int MaxUnsettled = 100_000;
+    private const int MaxGivenUp = 100_000;
 
     /// <summary>
     /// The maximum number of per-key terms that can be claimed from this term. More would need a higher ballot sequence
@@ -25,10 +25,10 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
 
     private readonly NodeId[] _voters = request.Voters.ToArray();
 
-    /// <summary>The keys that are claimed. Also the lock for <c>_claims</c> and <c>_unsettled</c>.</summary>
+    /// <summary>The keys that are claimed. Also the lock for <c>_claims</c> and <c>_givenUp</c>.</summary>
     private readonly HashSet<Key> _claimed = [];
     private long _claims;
-    private int _unsettled;
+    private int _givenUp;
     private volatile bool _isDoubted;
 
     public Request.PrepareShare Request => request;
@@ -61,13 +61,13 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
     internal long Revision => revision;
 
     /// <summary>The node that can claim the key under a term like this one; null if none can.</summary>
-    public NodeId? OwnerOf(Key key) => key.IsVital ? null : Rendezvous.Owner(key.Text, _voters);
+    public NodeId? OwnerOf(Key key) => key.IsClusterMetadata ? null : Rendezvous.Owner(key.Text, _voters);
 
     /// <summary>Whether keys may still be claimed under this term.</summary>
     public bool IsValid(ITermSource terms)
     {
         if (request.Epoch != terms.Epoch || configuration != terms.ConfigurationEpoch) return false;
-        lock (_claimed) return _unsettled < MaxUnsettled && _claims < MaxClaims;
+        lock (_claimed) return _givenUp < MaxGivenUp && _claims < MaxClaims;
     }
 
     /// <summary>
@@ -82,20 +82,20 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
         lock (_claimed) return _claimed.Add(key) ? new(this, key, request.Ballot.TermOfKey(++_claims)) : null;
     }
 
-    internal void AddUnsettled()
+    internal void AddGivenUp()
     {
-        lock (_claimed) _unsettled++;
+        lock (_claimed) _givenUp++;
     }
 
     /// <summary>
-    /// Frees the key of a claim that was given up and counted as unsettled, so that the key can be claimed again.
+    /// Frees the key of a claim that was given up, so that the key can be claimed again.
     /// </summary>
     internal void End(Key key)
     {
         lock (_claimed)
         {
             _claimed.Remove(key);
-            _unsettled--;
+            _givenUp--;
         }
     }
 }

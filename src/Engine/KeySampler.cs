@@ -38,7 +38,7 @@ public sealed class KeySampler(TimeProvider time, Random random)
 
     /// <summary>Counts a call on a key, if it is picked for the sample.</summary>
     /// <param name="stored">The key, including the prefix of its application.</param>
-    public void Count(Key stored, bool isWrite)
+    public void Record(Key stored, bool isWrite)
     {
         if (random.Next(OneIn) != 0) return;
         lock (_gate)

@@ -23,7 +23,7 @@ internal static class SequencePages
 
     /// <summary>Lists the range up to the page's last entry again, to fill its gaps.</summary>
     /// <param name="page">The page that the query returned first.</param>
-    public static async ValueTask<ListResult> SettleAsync(
+    public static async ValueTask<ListResult> FillGapsAsync(
         ListQuery query, ListResult page, Func<ListQuery, ValueTask<ListResult>> list)
     {
         // An empty page's cursor may be beyond entries that were not committed yet. Only a later entry proves that they

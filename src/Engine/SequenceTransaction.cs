@@ -54,7 +54,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// The unrestricted caller that runs the transaction. A client needs permission only for the sequence's prefix, but
     /// the last position and the retry records are stored outside it.
     /// </summary>
-    private readonly Caller _caller = new(Checked, DoorRules.Default)
+    private readonly Caller _caller = new(Checked, FrontEndRules.Default)
     {
         Application = pushes[0].Caller.Application,
         Deadline = pushes.Select(push => push.Caller.Deadline).Where(at => !at.IsNone).DefaultIfEmpty()

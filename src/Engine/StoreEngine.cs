@@ -143,7 +143,7 @@ public sealed class StoreEngine(
             Identity = plan.Identity.Id == default ? plan.Identity with { Id = ids.Next() } : plan.Identity,
             MaxReadBytes = Math.Max(Options.MaxBatchAnswerBytes, Limits.ValueBytes),
         };
-        for (var i = 0; i < stored.Keys.Count; i++) Sampler.Count(stored.Keys[i], plan.MayWrite.Contains(i));
+        for (var i = 0; i < stored.Keys.Count; i++) Sampler.Record(stored.Keys[i], plan.MayWrite.Contains(i));
         var started = time.GetTimestamp();
         var result = await store.TransactAsync(stored, caller.Deadline, UntilEnd(caller, cancellation));
         // A large transaction is slow on an idle node too, so its time says nothing about the load.
@@ -184,7 +184,7 @@ public sealed class StoreEngine(
                 return await new NestedSequences(query, PageAsync, name => IsSequenceAsync(caller, name, cancellation))
                     .SkipAsync(page);
             return SequencePages.MayHaveGap(query, page) && await IsSequenceAsync(caller, query.Prefix, cancellation)
-                ? await SequencePages.SettleAsync(query, page, PageAsync)
+                ? await SequencePages.FillGapsAsync(query, page, PageAsync)
                 : page;
         }
         finally
@@ -315,7 +315,7 @@ public sealed class StoreEngine(
     private Key Sampled(Caller caller, Key key, bool isWrite)
     {
         var stored = Stored(caller, key);
-        Sampler.Count(stored, isWrite);
+        Sampler.Record(stored, isWrite);
         return stored;
     }
 
@@ -324,7 +324,7 @@ public sealed class StoreEngine(
     /// numbers itself need no second listing to fill gaps.
     /// </summary>
     private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
-        KeyOf(caller with { Rules = DoorRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
+        KeyOf(caller with { Rules = FrontEndRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
         { Refusal: null, Value: var head }
         && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;
 

@@ -22,7 +22,7 @@ internal static class StoreContext
     /// Replaces the request context with the current trace alone. Call it only from an async method, so that the caller
     /// of that method keeps its own context.
     /// </summary>
-    public static void Enter()
+    public static void KeepOnlyTrace()
     {
         RequestContext.Clear();
         if (Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } id } span) return;

@@ -12,7 +12,7 @@ internal static class ClientCalls
     /// An Orleans client as the engine sees it. It has all permissions; with TLS, a client needs a certificate of the
     /// cluster to connect.
     /// </summary>
-    public static readonly Caller Client = new(Grant.Everything("an Orleans client"), DoorRules.Default);
+    public static readonly Caller Client = new(Grant.Everything("an Orleans client"), FrontEndRules.Default);
 
     public static async Task<KeyRead> GetAsync(
         StoreEngine engine, Caller caller, string key, Consistency consistency, CancellationToken cancellation)

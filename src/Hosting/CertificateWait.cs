@@ -35,7 +35,8 @@ internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvid
             {
                 return read();
             }
-            catch (StartException e) when (e.GetBaseException() is CertificateDatesException dates && MayPass(dates))
+            catch (StartException e)
+                when (e.GetBaseException() is CertificateDatesException dates && IsTransient(dates))
             {
                 if (_warnings.IsDue(nameof(CertificateWait)))
                     Network.Log.WaitingForClock(log, time.GetUtcNow(), dates.ValidFrom, dates.ValidUntil);
@@ -48,7 +49,7 @@ internal sealed class CertificateWait(string dataFolder, ILogger log, TimeProvid
     /// Whether correcting the clock is likely to make the certificate valid. If it has really expired, waiting would
     /// only hide that.
     /// </summary>
-    private bool MayPass(CertificateDatesException dates)
+    private bool IsTransient(CertificateDatesException dates)
     {
         var now = time.GetUtcNow();
         if (now < dates.ValidUntil || now - dates.ValidUntil > LongExpired) return true;

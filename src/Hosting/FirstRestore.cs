@@ -64,7 +64,7 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
         }
         catch (Exception e) when (e is IOException and not StoreException or UnauthorizedAccessException)
         {
-            throw new StartException($"the backup to restore cannot be read: {e.Message}", e) { MayPass = true };
+            throw new StartException($"the backup to restore cannot be read: {e.Message}", e) { IsTransient = true };
         }
     }
 

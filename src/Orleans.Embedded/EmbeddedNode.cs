@@ -224,7 +224,7 @@ internal sealed class EmbeddedNode(
                 await OpenAsync(await wait.ReadAsync(() => _options.ToNode(Here), cancellation), cancellation);
                 return;
             }
-            catch (StartException e) when (e.MayPass && _options.HasAnyPort && attempt < PortAttempts)
+            catch (StartException e) when (e.IsTransient && _options.HasAnyPort && attempt < PortAttempts)
             {
                 if (Interlocked.Exchange(ref _node, null) is { } failed) await failed.DisposeAsync();
             }

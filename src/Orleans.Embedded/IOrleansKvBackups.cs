@@ -36,7 +36,7 @@ public sealed record OrleansKvBackup(long Keys, DateTimeOffset Started, bool IsS
 
 internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups
 {
-    private static readonly Caller Application = new(Grant.Everything("the application"), DoorRules.Default);
+    private static readonly Caller Application = new(Grant.Everything("the application"), FrontEndRules.Default);
 
     // Writes a backup file. Runs on the thread pool, so that the store's continuations do not wait for the scheduler of
     // a calling grain.

@@ -32,7 +32,7 @@ internal sealed class LocalClient(
     private readonly RetryLoop<string> _loop =
         new(Policy, time, random) { Transport = "embedded", MaxInFlight = 1024, WhileBusy = whileBusy };
 
-    private readonly Caller _caller = new(Grant.Everything("the application"), DoorRules.Default)
+    private readonly Caller _caller = new(Grant.Everything("the application"), FrontEndRules.Default)
     {
         Application = application,
         Instance = random.Next(),

@@ -95,7 +95,7 @@ public sealed class InMemoryKeyValueClient : IKeyValueClient, IAsyncDisposable, 
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_node.IsClosed, this);
-        var caller = new Caller(Grant.Everything("the test"), DoorRules.Default);
+        var caller = new Caller(Grant.Everything("the test"), FrontEndRules.Default);
         return Task.Run(
             async () => (await _node.Engine.ClearAsync(caller, revisionFloor: 0, cancellationToken)).OrThrow(),
             cancellationToken);

@@ -25,7 +25,7 @@ internal static class ExitCodes
     /// </param>
     public static int Of(Exception e, bool hasStarted) => e switch
     {
-        StartException start => start.MayPass ? Failed : NotRestartable,
+        StartException start => start.IsTransient ? Failed : NotRestartable,
         StoreException { IsLasting: true } => NotRestartable,
         StoreException { IsDamage: true } when !hasStarted => NotRestartable,
         _ => Failed,

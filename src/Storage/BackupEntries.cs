@@ -37,7 +37,7 @@ public static class BackupEntries
             var history = EntryHistory.FromBackup(saved.History.Span);
             return history.Current.Revision < revision
                 ? history.RestoredAt(revision)
-                : throw new CodecException("It is above the revision floor.");
+                : throw new CodecException("The history's revision is above the backup's revision floor.");
         }
         catch (CodecException e)
         {

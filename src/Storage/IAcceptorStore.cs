@@ -54,7 +54,7 @@ public interface IAcceptorStore : IRows, IDisposable
     long Count { get; }
 
     /// <summary>
-    /// The number of keys that have a value, without system keys; null until <see cref="CountKeys"/> has counted them.
+    /// The number of keys that have a value, without system keys; null until <see cref="WarmUpStep"/> has counted them.
     /// For status.
     /// </summary>
     long? Keys => Count;
@@ -69,7 +69,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// Does one step of the background work after a start: counting existing rows, or loading their ballots.
     /// </summary>
     /// <returns>False if nothing is left to do.</returns>
-    bool CountKeys() => false;
+    bool WarmUpStep() => false;
 
     /// <summary>The size of the files of the store, in bytes. For status.</summary>
     long DiskBytes { get; }
@@ -180,7 +180,7 @@ public interface IAcceptorStore : IRows, IDisposable
 
     /// <summary>
     /// An upper bound on the ballots and revisions of all rows, including system keys and older clear epochs; null
-    /// until <see cref="CountKeys"/> has counted them. Any thread. Read <see cref="State"/> afterward to cover erased
+    /// until <see cref="WarmUpStep"/> has counted them. Any thread. Read <see cref="State"/> afterward to cover erased
     /// rows too.
     /// </summary>
     Floor? HighestOfAll { get; }
@@ -203,7 +203,7 @@ public interface IAcceptorStore : IRows, IDisposable
 
     /// <summary>
     /// An upper bound on the revision floor, which covers erased rows, and on the revision of every row that a backup
-    /// includes; null until <see cref="CountKeys"/> has counted them. Any thread.
+    /// includes; null until <see cref="WarmUpStep"/> has counted them. Any thread.
     /// </summary>
     long? HighestRevision => null;
 

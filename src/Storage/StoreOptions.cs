@@ -93,7 +93,7 @@ public sealed record StoreOptions
     /// small reserve on a large disk is treated as larger, or there would be too many files.
     /// </summary>
     /// <remarks>Logs and new files count against a quota, so each gets only a small share of it.</remarks>
-    internal StoreOptions On(long diskBytes)
+    internal StoreOptions ScaledTo(long diskBytes)
     {
         var usual = Math.Min(UsualReserve, Default.ReserveOn(diskBytes));
         var reserve = Math.Max(Math.Max(MinReserve, usual), ReserveOn(diskBytes));

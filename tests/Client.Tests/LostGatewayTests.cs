@@ -18,7 +18,8 @@ public sealed class LostGatewayTests
     {
         var state = new OperationState<int>(new("set", Repetition.InWindow), new() { LostAnswerRetries = allowed }, 0);
         var lost = new Attempt<int>.Lost("closed") { IsOfGateway = isOfGateway };
-        Assert.Equal(retried, Enumerable.Range(0, 10).TakeWhile(_ => state.Settle("A", lost, false) is null).Count());
+        Assert.Equal(
+            retried, Enumerable.Range(0, 10).TakeWhile(_ => state.EndAttempt("A", lost, false) is null).Count());
         Assert.IsType<RetryResult<int>.Unknown>(state.GiveUp(outOfTime: true));
     }
 

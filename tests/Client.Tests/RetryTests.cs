@@ -235,7 +235,7 @@ public sealed class RetryTests
     [InlineData(503)]
     [InlineData(422)]
     [InlineData(400)]
-    public async Task After_a_lost_answer_no_refusal_settles_anything(int status)
+    public async Task After_a_lost_answer_no_refusal_proves_anything(int status)
     {
         _net.Then(504);
         for (var i = 0; i < 30; i++) _net.Then(status);

@@ -34,7 +34,7 @@ public sealed class RoutingKeysTests
     }
 
     [Fact]
-    public void Transfers_between_a_few_accounts_settle_on_one_key()
+    public void Transfers_between_a_few_accounts_converge_on_one_key()
     {
         var random = new Random(1);
         var chosen = Enumerable.Range(0, 1000).Select(_ => Write($"k{random.Next(8)}", $"k{random.Next(8)}")).ToArray();

@@ -19,7 +19,7 @@ public sealed class RetryLogTests
         Assert.Equal(
             ("02" + "C0843D" + "07" + Note, "application/x-retry-log", Note),
             (Convert.ToHexString(head.Bytes.Span), head.ContentType,
-                Convert.ToHexString(RetryLogPage.Appendix(notes).Bytes.Span)));
+                Convert.ToHexString(RetryLogPage.EncodeForAppend(notes).Bytes.Span)));
         Assert.Equal("_/membership/.retries/00000000000000000007", RetryLogPage.SegmentKey(7).Text);
     }
 
@@ -119,14 +119,14 @@ public sealed class RetryLogTests
     /// <summary>As a node of 0.6 writes the whole log while its disk is below level 5.</summary>
     private static Value OfLevel4(RetryNote[] notes)
     {
-        byte[] bytes = [1, 0, .. RetryLogPage.Appendix([.. notes.OrderBy(note => note.Name)]).Bytes.Span];
+        byte[] bytes = [1, 0, .. RetryLogPage.EncodeForAppend([.. notes.OrderBy(note => note.Name)]).Bytes.Span];
         return new(bytes, Value.Binary);
     }
 
     private static RetryLogPage Appended(RetryLogPage head, IReadOnlyList<RetryNote> notes)
     {
         var start = head.Value ?? head.Successor([], 1, Now);
-        byte[] joined = [.. start.Bytes.Span, .. RetryLogPage.Appendix(notes).Bytes.Span];
+        byte[] joined = [.. start.Bytes.Span, .. RetryLogPage.EncodeForAppend(notes).Bytes.Span];
         return RetryLogPage.Of(new(joined, start.ContentType), head.Version.Revision + 1);
     }
 }

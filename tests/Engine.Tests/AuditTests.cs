@@ -2,10 +2,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace OrleansKv.Engine.Tests;
 
-/// <summary>The engine keeps the audit log itself, so a door that logs nothing hides nothing.</summary>
+/// <summary>The engine keeps the audit log itself, so a front end that logs nothing hides nothing.</summary>
 public sealed class AuditTests : IDisposable
 {
-    private static readonly Caller Admin = new(Grant.Everything("a door"), DoorRules.Default);
+    private static readonly Caller Admin = new(Grant.Everything("a front end"), FrontEndRules.Default);
 
     private readonly FakeTimeProvider _time = new();
     private readonly NodeLog _log = new();
@@ -26,14 +26,14 @@ public sealed class AuditTests : IDisposable
         await AdministerAsync(Admin);
         string[] actions =
             ["clear", "create the token web", "revoke the token a%0Ab", "restore", "raise the revision floor"];
-        Assert.Equal(actions.Select(action => $"Requested by a door: {action}"), _log.Audit);
+        Assert.Equal(actions.Select(action => $"Requested by a front end: {action}"), _log.Audit);
     }
 
     [Fact]
-    public async Task A_request_that_its_door_has_recorded_gets_no_second_line()
+    public async Task A_request_that_its_front_end_has_recorded_gets_no_second_line()
     {
         await AdministerAsync(_engine.Audit.Record(Admin, (_, holder) => _log.Audit.Enqueue($"{holder} asks")));
-        Assert.Equal(["a door asks"], _log.Audit);
+        Assert.Equal(["a front end asks"], _log.Audit);
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class AuditTests : IDisposable
         foreach (var caller in new[] { Admin, other, Admin, other })
             await new RestoreRun(_engine, caller, new("id")).RunAsync([], default);
         await _engine.RaiseFloorAsync(Admin, 1, null, default);
-        string[] lines = ["a door: restore", "another: restore", "a door: raise the revision floor"];
+        string[] lines = ["a front end: restore", "another: restore", "a front end: raise the revision floor"];
         Assert.Equal(lines.Select(line => $"Requested by {line}"), _log.Audit);
     }
 
@@ -52,13 +52,14 @@ public sealed class AuditTests : IDisposable
     {
         foreach (var prefix in new[] { "a", "a", "b" })
             (await _engine.DeleteRangeAsync(Admin, new() { Prefix = prefix }, ".", default)).OrThrow();
-        Assert.Equal("ab".Select(name => $"Requested by a door: a delete with prefix={name} (continued)"), _log.Audit);
+        Assert.Equal(
+            "ab".Select(name => $"Requested by a front end: a delete with prefix={name} (continued)"), _log.Audit);
     }
 
     [Fact]
     public async Task Forbidden_requests_are_not_logged()
     {
-        await AdministerAsync(new(new("a writer", Role.Write, []), DoorRules.Default));
+        await AdministerAsync(new(new("a writer", Role.Write, []), FrontEndRules.Default));
         Assert.Empty(_log.Audit);
     }
 

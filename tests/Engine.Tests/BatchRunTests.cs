@@ -14,7 +14,7 @@ public sealed class BatchRunTests
         store.Resumed = gate.Task;
         using var engine = TestEngine.Over(store, time);
         var change = Change.Increment(default, 1) with { RepeatAge = TimeSpan.FromSeconds(seconds) };
-        var running = new BatchRun(engine, new(Grant.Everything("the test"), DoorRules.Default), _ => 0)
+        var running = new BatchRun(engine, new(Grant.Everything("the test"), FrontEndRules.Default), _ => 0)
             .RunAsync([new(Key.From("k"), change), new(Key.From("k"), change)], default);
         time.Advance(TimeSpan.FromSeconds(8));
         gate.SetResult();

@@ -2,7 +2,7 @@ using OrleansKv.Backups;
 
 namespace OrleansKv.Engine.Tests;
 
-/// <summary>The engine checks every call itself, so a door that forgets to ask opens nothing.</summary>
+/// <summary>The engine checks every call itself, so a front end that forgets to ask opens nothing.</summary>
 public sealed class CallerTests : IDisposable
 {
     private static readonly Key Other = Key.From("other/k");
@@ -21,7 +21,8 @@ public sealed class CallerTests : IDisposable
     [InlineData("_/apps/bank/", "shop")]
     public async Task No_call_reaches_beyond_the_grant(string prefix, string? application)
     {
-        var caller = new Caller(new("a token", Role.Write, [prefix]), DoorRules.Default) { Application = application };
+        var caller =
+            new Caller(new("a token", Role.Write, [prefix]), FrontEndRules.Default) { Application = application };
         var (range, editor) = (new ListQuery("other/", null, 10), new KeyEditor(_engine));
         var batch = await new BatchRun(_engine, caller, _ => 0).RunAsync([new(Other, null), new(Other, Put)], default);
         BackupItem.Entry[] entries = [new(Other, Put.Value!, 1, 0)];
@@ -53,7 +54,7 @@ public sealed class CallerTests : IDisposable
     [InlineData("_/membership/")]
     public async Task No_grant_lists_or_watches_the_keys_of_the_store(string prefix)
     {
-        var caller = new Caller(Grant.Everything("a test"), DoorRules.Default);
+        var caller = new Caller(Grant.Everything("a test"), FrontEndRules.Default);
         Assert.IsType<Refusal.NotAPrefix>((await _engine.ListAsync(caller, new(prefix, null, 1), default)).Refusal);
         Assert.IsType<Refusal.NotAPrefix>((await _engine.WatchAsync(caller, new(prefix), default)).Refusal);
     }
@@ -63,7 +64,7 @@ public sealed class CallerTests : IDisposable
     {
         var time = TimeProvider.System;
         using var engine = TestEngine.Over(new MemoryStore(time), time, new() { MaxKeyBytes = 6 });
-        var caller = new Caller(Grant.Everything("a test"), DoorRules.Default);
+        var caller = new Caller(Grant.Everything("a test"), FrontEndRules.Default);
         await engine.ChangeAsync(caller, Other, Put, default);
         var limited = caller with { Rules = new() { HasNodeLimits = true } };
         var taken = (await engine.TakeAsync(limited, new("other/", null, 1), null, _ => 0, default)).OrThrow();
@@ -80,7 +81,7 @@ public sealed class CallerTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_draft_appends_to_JSON_only_for_a_door_that_ignores_media_types(bool ignores)
+    public void A_draft_appends_to_JSON_only_for_a_front_end_that_ignores_media_types(bool ignores)
     {
         var caller = new Caller(Grant.Everything("a test"), new() { IgnoresMediaTypes = ignores });
         var draft = new KeyDraft(_engine, caller, new(Value.FromJson(1), 1, null));

@@ -49,7 +49,7 @@ public sealed class FairnessTests : IDisposable
     public async Task A_full_queue_neither_delays_nor_refuses_the_listing_of_a_grain_or_an_embedded_client()
     {
         using var engine = TestEngine.Over(new MemoryStore(_time), _time, new());
-        var caller = new Caller(Grant.Everything("the application"), DoorRules.Default);
+        var caller = new Caller(Grant.Everything("the application"), FrontEndRules.Default);
         for (var i = 0; i < EngineLimits.ParallelLists + EngineLimits.WaitingLists; i++)
             _ = engine.Admission.Listings.EnterAsync(Flow.OfListing(caller.Client, 1000), default);
         var page = await engine.ListAsync(caller, new("", null, 1000), default).AsTask().Soon();

@@ -172,7 +172,7 @@ public sealed class PermissionTests : IDisposable
         Assert.Equal(role, Assert.IsType<Refusal.Forbidden>(refusal).Need.Role);
 
     private static Caller CallerWith(Role role, params string[] prefixes) =>
-        new(new("a token", role, prefixes), DoorRules.Default);
+        new(new("a token", role, prefixes), FrontEndRules.Default);
 
     /// <summary>Runs a batch that has no time to begin its only operation.</summary>
     private static async Task<Refusal?> RunLateBatchAsync(StoreEngine engine, Caller caller, Change? change)

@@ -7,7 +7,7 @@ public sealed class SequenceTests : IDisposable
 {
     private const string Jobs = "jobs/";
 
-    private static readonly Caller Anyone = new(Grant.Everything("the test"), DoorRules.Default);
+    private static readonly Caller Anyone = new(Grant.Everything("the test"), FrontEndRules.Default);
     private static readonly Key Head = Key.From("_sequences/jobs/");
 
     private readonly FakeTimeProvider _time = new();
@@ -55,12 +55,12 @@ public sealed class SequenceTests : IDisposable
         foreach (var first in new[] { Page([2, 4]), Page([4]), Page([], cursor: 3) })
         {
             Assert.True(SequencePages.MayHaveGap(query, first));
-            var settled = await SequencePages.SettleAsync(
+            var filled = await SequencePages.FillGapsAsync(
                 query, first, again => new(Page([.. new long[] { 2, 3, 4 }.Where(n => again.Includes(KeyAt(n)))])));
-            Assert.Equal([KeyAt(2), KeyAt(3), KeyAt(4)], settled.Keys.Select(listed => listed.Key.Text));
+            Assert.Equal([KeyAt(2), KeyAt(3), KeyAt(4)], filled.Keys.Select(listed => listed.Key.Text));
         }
         // The entry 3 was not committed yet: the next page must not start after it.
-        var cut = await SequencePages.SettleAsync(query, Page([2], cursor: 3), _ => new(Page([])));
+        var cut = await SequencePages.FillGapsAsync(query, Page([2], cursor: 3), _ => new(Page([])));
         Assert.Equal(KeyAt(2), cut.Cursor);
 
         static string KeyAt(long position) => SequenceKeys.KeyAt(Jobs, position);

@@ -8,7 +8,7 @@ namespace OrleansKv.Engine.Tests;
 /// <summary>Three real replicas, each with its engine.</summary>
 public abstract class ThreeEngines : IAsyncLifetime
 {
-    protected static readonly Caller Anyone = new(Grant.Everything("the test"), DoorRules.Default);
+    protected static readonly Caller Anyone = new(Grant.Everything("the test"), FrontEndRules.Default);
 
     private readonly TempFolder _folder = new();
     private readonly List<ReplicaHost> _hosts = [];

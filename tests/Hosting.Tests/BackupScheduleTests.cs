@@ -120,7 +120,8 @@ public sealed class BackupScheduleTests : IDisposable
 
         async Task WriteAndClearAsync(BackupWriter to)
         {
-            await _engine.BackupAsync(new(Grant.Everything("a test"), DoorRules.Default), to, Cluster, true, default);
+            await _engine.BackupAsync(
+                new(Grant.Everything("a test"), FrontEndRules.Default), to, Cluster, true, default);
             await _store.ClearAsync(0, default);
         }
     }

@@ -110,7 +110,7 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         await StartAsync(_backup, C);
         Assert.Equal(3, _running[C].Replica.Store.Count);
         await StartAsync(_backup, A, B);
-        Assert.True(await _fatal.Task.Soon() is StartException { MayPass: true });
+        Assert.True(await _fatal.Task.Soon() is StartException { IsTransient: true });
         await StopAsync(C);
         using var again = await OpenAsync(C, restore: null);
         Assert.Equal((0, null, null), (again.Count, again.Origin, again.Configuration));

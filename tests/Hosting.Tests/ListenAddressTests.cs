@@ -55,7 +55,7 @@ public sealed class ListenAddressTests
         Assert.Contains(
             $"Port {taken.Port} is one of those that the system gives to outgoing connections", error.Message,
             StringComparison.Ordinal);
-        Assert.True(error.MayPass);
+        Assert.True(error.IsTransient);
     }
 
     /// <summary>The name does not even resolve.</summary>

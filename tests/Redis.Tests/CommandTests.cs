@@ -134,7 +134,7 @@ public sealed class CommandTests : RespTest
     }
 
     [Fact]
-    public async Task Both_doors_show_the_same_bytes()
+    public async Task Both_front_ends_show_the_same_bytes()
     {
         var node = await StartAsync();
         var redis = await ConnectAsync(node);

@@ -135,7 +135,7 @@ public sealed class ConnectionTests : RespTest
     }
 
     [Fact]
-    public async Task Both_doors_share_the_budgets_of_the_node()
+    public async Task Both_front_ends_share_the_budgets_of_the_node()
     {
         (Limits.MaxRequests, OrdersByKey) = (1, true);
         var time = new FakeTimeProvider();

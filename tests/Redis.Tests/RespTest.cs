@@ -9,7 +9,7 @@ using OrleansKv.Redis.Commands;
 
 namespace OrleansKv.Redis.Tests;
 
-/// <summary>Both doors of a node in a real server, on free ports of the loopback.</summary>
+/// <summary>Both front ends of a node in a real server, on free ports of the loopback.</summary>
 public sealed record RespNode(ApiServer Server, string Address, NodeLog Log, MemoryPeer Peer)
 {
     public WebApplication App => Server.App;

@@ -71,7 +71,7 @@ public sealed class GoldenTests : IDisposable
         {
             mark.Begin(300, 301);
             mark.Advance(301, 302);
-            mark.Lose("gone");
+            mark.RecordLoss("gone");
         }
         var bytes = File.ReadAllBytes(_folder.Mark);
         Assert.Equal(9216, bytes.Length);

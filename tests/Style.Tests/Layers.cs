@@ -72,7 +72,7 @@ public partial class Layers
         select $"{file}: {word.Value}");
 
     [Fact]
-    public void The_engine_knows_no_door() => Offenders.None(
+    public void The_engine_knows_no_front_end() => Offenders.None(
         from file in Sources.Under("src/Engine")
         from Match word in Network().Matches(Code(file))
         select $"{file}: {word.Value}");

@@ -4,9 +4,9 @@ using static OrleansKv.WriteResult;
 namespace OrleansKv.TestKit;
 
 /// <summary>
-/// Operations on the key "k" as every door spells them, and how they end. The tests named OperationTests run each case
-/// through their doors: alone and in a batch, again with the same id, after a lost answer, on an expired key, and below
-/// its feature level.
+/// Operations on the key "k" as every front end spells them, and how they end. The tests named OperationTests run each
+/// case through their front ends: alone and in a batch, again with the same id, after a lost answer, on an expired key,
+/// and below its feature level.
 /// </summary>
 public static class OperationCases
 {
@@ -114,7 +114,7 @@ public static class OperationCases
     }
 }
 
-/// <summary>One operation at every door.</summary>
+/// <summary>One operation at every front end.</summary>
 /// <param name="Request">Method and target; the body is the value of the operation.</param>
 /// <param name="Members">Of its object in a batch, besides the key.</param>
 /// <param name="Command">The arguments of kv.</param>
@@ -145,7 +145,7 @@ public sealed record OperationCase(
         _ => 1,
     };
 
-    /// <summary>A result without what differs between stores and doors, as <see cref="Result"/> has it.</summary>
+    /// <summary>A result without what differs between stores and front ends, as <see cref="Result"/> has it.</summary>
     public static WriteResult Plain(WriteResult result) => result switch
     {
         Committed committed => committed with { Revision = 0 },

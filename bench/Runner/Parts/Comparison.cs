@@ -58,7 +58,7 @@ internal static class Comparison
     private static async Task TurnAsync(Turn load, Options options)
     {
         load.Cluster.Thaw();
-        await load.SettleAsync(options);
+        await load.WaitForRecoveryAsync(options);
         var meter = new Meter(load.Cluster);
         var result = await load.RunAsync(TimeSpan.FromSeconds(options.Seconds));
         var figures = Figure.Of(result);
@@ -85,10 +85,10 @@ internal sealed record Turn(
     public List<double> All(string figure) => Rounds.ConvertAll(round => round.GetValueOrDefault(figure));
 
     /// <summary>Until the system, which was frozen, serves again.</summary>
-    public async Task SettleAsync(Options options)
+    public async Task WaitForRecoveryAsync(Options options)
     {
         var clients = Math.Min(Connections, Comparison.Clients);
-        if (!await Generator.SettleAsync(clients, Recovery, LongestRecovery))
+        if (!await Generator.WaitForRecoveryAsync(clients, Recovery, LongestRecovery))
             throw new BenchException($"{Name} still fails after a pause; see the logs in {options.Home}");
     }
 

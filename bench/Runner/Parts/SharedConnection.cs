@@ -23,7 +23,7 @@ internal static class SharedConnection
     public static async Task CompareAsync(Options options, IPEndPoint port, string script, Turn beside)
     {
         var (time, ratios) = (TimeSpan.FromSeconds(options.Seconds), new List<double>());
-        await beside.SettleAsync(options);
+        await beside.WaitForRecoveryAsync(options);
         for (var round = 0; round < options.Rounds; round++)
         {
             var others = beside.RunAsync(2 * time);

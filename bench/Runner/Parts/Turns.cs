@@ -72,7 +72,7 @@ internal static class Turns
         cluster.Thaw();
         var target = new LoadTarget(cluster.Nodes, cluster.Protocol);
         var load = new Generator(target, Workload.Mix(options.Keys));
-        if (!await load.SettleAsync(Clients, Recovery, LongestRecovery))
+        if (!await load.WaitForRecoveryAsync(Clients, Recovery, LongestRecovery))
             throw new BenchException(
                 $"{cluster.Name} still refuses requests {LongestRecovery.TotalSeconds:0} s after it was frozen; see "
                 + $"its logs in {options.Home}");

@@ -96,7 +96,7 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
     /// would promise that nothing was purged.
     /// </summary>
     private static Problem NotPurged(Refusal refusal) => refusal is Refusal.Unavailable
-        ? ResultMap.Unsettled($"{refusal.Message} The purge may have taken effect.")
+        ? ResultMap.UnknownOutcome($"{refusal.Message} The purge may have taken effect.")
         : Problems.Of(refusal);
 
     private static ValueTask<Problem?> SendPurgedAsync(ApiRequest request, Purged purged) =>

@@ -53,7 +53,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
 
     private static Problem? Answer(ApiRequest request, Result<WriteResult> result) =>
         result.Value is WriteResult.Unknown(var reason)
-            ? ResultMap.Unsettled($"The policy may have been changed: {reason.TrimEnd('.')}.")
+            ? ResultMap.UnknownOutcome($"The policy may have been changed: {reason.TrimEnd('.')}.")
             : ResultMap.Answer(request.Context, result, StatusCodes.Status204NoContent);
 
     private static Parsed<HistoryPolicy> PolicyOf(QueryText query)

@@ -30,7 +30,7 @@ internal static class Problems
             Refusal.ValueTooLong => As(413, "value-too-long", "The value is too long"),
             Refusal.AnswerTooLong => As(413, "answer-too-long", "The batch's answer is too long"),
             Refusal.TooManyKeys => TooLong("transaction") with { Detail = refusal.Message },
-            Refusal.TokensUnknown => As(503, "unavailable", "The token cannot be checked"),
+            Refusal.TokensUnavailable => As(503, "unavailable", "The token cannot be checked"),
             Refusal.Unavailable => As(503, "unavailable", "No majority of the nodes answered"),
             Refusal.Overloaded => As(503, "overloaded", "The node is overloaded"),
             Refusal.NotBegun => As(503, "not-applied", "The operation was not started"),

@@ -23,7 +23,7 @@ internal static class ResultMap
     /// <summary>Answers a change whose success has no body, and which is harmless to repeat.</summary>
     public static Problem? Answer(HttpContext context, Result<WriteResult> written, int status)
     {
-        if (written.Value is WriteResult.Unknown(var reason)) return Unsettled(reason);
+        if (written.Value is WriteResult.Unknown(var reason)) return UnknownOutcome(reason);
         var problem = written.Refusal is { } refusal ? Problems.Of(refusal) : ProblemOf(written.Value);
         if (problem is null) context.Response.StatusCode = status;
         return problem;
@@ -46,7 +46,7 @@ internal static class ResultMap
         };
 
     /// <summary>Reports the unknown outcome of a request that needs no idempotency key to be retried.</summary>
-    public static Problem Unsettled(string why) =>
+    public static Problem UnknownOutcome(string why) =>
         ProblemOf(new WriteResult.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };
 
     public static int StatusOf(OperationInfo operation, WriteResult.Committed committed) =>

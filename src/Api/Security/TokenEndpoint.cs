@@ -26,9 +26,9 @@ internal sealed class TokenEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> CreateAsync(ApiRequest request)
     {
-        var draft = NoTokens ?? await ReadAsync(request.Context);
-        return draft.Problem ?? ResultMap.Answer(
-            request.Context, await engine.Access.CreateAsync(request.Caller, draft.Value!, request.Aborted),
+        var wanted = NoTokens ?? await ReadAsync(request.Context);
+        return wanted.Problem ?? ResultMap.Answer(
+            request.Context, await engine.Access.CreateAsync(request.Caller, wanted.Value!, request.Aborted),
             StatusCodes.Status201Created);
     }
 
@@ -42,7 +42,7 @@ internal sealed class TokenEndpoint(StoreEngine engine)
             StatusCodes.Status204NoContent);
     }
 
-    private static async ValueTask<Parsed<TokenDraft>> ReadAsync(HttpContext context)
+    private static async ValueTask<Parsed<TokenRequest>> ReadAsync(HttpContext context)
     {
         var body = await RequestBody.ReadAsync(
             context, LongestBody,
@@ -51,7 +51,7 @@ internal sealed class TokenEndpoint(StoreEngine engine)
         using (body.Value)
             try
             {
-                return JsonSerializer.Deserialize(body.Value!.Bytes, TokenJson.Default.TokenDraft) ?? new();
+                return JsonSerializer.Deserialize(body.Value!.Bytes, TokenJson.Default.TokenRequest) ?? new();
             }
             catch (JsonException e)
             {

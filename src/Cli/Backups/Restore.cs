@@ -248,16 +248,16 @@ internal sealed class Restore(
         {
             foreach (var part in Chunks())
             {
-                while (part.Stage != stage && sent.Count > 0) await SettleAsync(sent);
+                while (part.Stage != stage && sent.Count > 0) await AwaitOldestAsync(sent);
                 stage = part.Stage;
                 var order = servers.StartingAt(servers.Servers[number++ % servers.Servers.Count]);
                 sent.Enqueue(_resumed is null
                     ? SendAsync(part, order, stop.Token)
-                    : ResumeAsync(part, order, wasSettled: entries < _resumed, stop.Token));
+                    : ResumeAsync(part, order, wasReached: entries < _resumed, stop.Token));
                 entries += part.Entries;
-                if (sent.Count == Requests) await SettleAsync(sent);
+                if (sent.Count == Requests) await AwaitOldestAsync(sent);
             }
-            while (sent.Count > 0) await SettleAsync(sent);
+            while (sent.Count > 0) await AwaitOldestAsync(sent);
         }
         catch (OperationCanceledException)
         {
@@ -276,7 +276,7 @@ internal sealed class Restore(
         }
     }
 
-    private async Task SettleAsync(Queue<Task<RestoreCounts>> sent)
+    private async Task AwaitOldestAsync(Queue<Task<RestoreCounts>> sent)
     {
         var counts = await sent.Dequeue();
         _progress = _progress! with { Done = _progress.Done + counts };
@@ -349,18 +349,18 @@ internal sealed class Restore(
     /// Restores a batch in a resumed run, comparing with the stored values. The interrupted run may have created more
     /// keys than its progress file says, and any of them may have been deleted since.
     /// </summary>
-    /// <param name="wasSettled">
+    /// <param name="wasReached">
     /// Whether the interrupted run got this far. Most keys then probably exist, so they are read before any is sent.
     /// </param>
     private async Task<RestoreCounts> ResumeAsync(
-        Chunk part, ServerChoice order, bool wasSettled, CancellationToken cancellation)
+        Chunk part, ServerChoice order, bool wasReached, CancellationToken cancellation)
     {
         var stored = new StoredValues(client, order, Named ?? part.Application);
         var now = (await _clock.NowAsync(cancellation)).ToUnixTimeMilliseconds();
         var values = part.Wanted.FindAll(entry => !entry.IsDeleted);
-        var due = wasSettled ? [.. await LackingAsync(values), .. part.Wanted.Where(e => e.IsDeleted)] : part.Wanted;
+        var due = wasReached ? [.. await LackingAsync(values), .. part.Wanted.Where(e => e.IsDeleted)] : part.Wanted;
         var counts = due.Count == 0 ? default : await SendAsync(part with { Wanted = due }, order, cancellation);
-        if (wasSettled) Interlocked.Add(ref _restoredAgain, counts.Restored);
+        if (wasReached) Interlocked.Add(ref _restoredAgain, counts.Restored);
         var others = counts.Existing == 0 ? [] : await LackingAsync([.. due.Where(IsAlive)]);
         if (part.Application is null && options.Contents.HasSequences)
             foreach (var sequence in others.Select(entry => SequenceKeys.PrefixOfEntry(entry.Key.Text)))

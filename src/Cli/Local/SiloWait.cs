@@ -28,14 +28,14 @@ internal sealed class SiloWait(
         {
             var all = await Task.WhenAll(nodes.Select(node => reportOf(node, cancellation)));
             if (all.Any(node => node.Pid is null)) return [];
-            if ((all.All(IsSettled) && AgreeOnOwners(all)) || time.GetElapsedTime(start) >= MaxWait)
+            if ((all.All(IsDoneStarting) && AgreeOnOwners(all)) || time.GetElapsedTime(start) >= MaxWait)
                 return [.. all.Select(Warning).OfType<string>()];
             if (polls == 0) progress.WriteLine("Waiting for the silos.");
             await Task.Delay(PollInterval, time, cancellation);
         }
     }
 
-    private static bool IsSettled(NodeReport node) => node.Status switch
+    private static bool IsDoneStarting(NodeReport node) => node.Status switch
     {
         null => node.Silence?.Kind == SilenceKind.RefusesCaller,
         { ProblemCode: ProblemCodes.SiloRefused } => true, // it needs the operator

@@ -32,7 +32,7 @@ internal static class TransactionRequests
             .. (succeeded ? transaction.Then : transaction.Else)
                 .Zip(BatchResults.ResultsIn(document), (operation, result) => BatchResults.Of(operation, result, null)),
         ];
-        return transaction.Settled(new(new WriteResult.Committed(0, false), succeeded, results), reply.Lost);
+        return transaction.OrUnknown(new(new WriteResult.Committed(0, false), succeeded, results), reply.Lost);
     }
 
     private static TransactionResult Failure(PreparedTransaction transaction, KvReply reply, JsonElement problem)

@@ -79,7 +79,7 @@ internal sealed class OperationState<TReply>(
     /// does not replace its earlier failure reason.
     /// </param>
     /// <returns>The operation's result, or null if another attempt is needed.</returns>
-    public RetryResult<TReply>? Settle(string target, Attempt<TReply> attempt, bool isCut)
+    public RetryResult<TReply>? EndAttempt(string target, Attempt<TReply> attempt, bool isCut)
     {
         IsBegun = true;
         var isForeign = attempt.Cause == FailureCause.ForeignServer;

@@ -151,7 +151,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     var isPassedOver = end?.Failure is not null && targets.Min(HealthOf) < HealthOf(target);
                     window.Leave(places, end, time.GetElapsedTime(began), HorizonOf(operation), isPassedOver);
                 }
-                if (run.Settle(name, end, isCut: maxWait == left) is { } ended) return ended;
+                if (run.EndAttempt(name, end, isCut: maxWait == left) is { } ended) return ended;
                 run.NoteDuration(name, time.GetElapsedTime(began));
                 isOverloaded = end.Cause == FailureCause.Overloaded && !operation.IsUrgent;
                 if (isOverloaded && run.Overloads >= PersistentOverloads) RefusesMost?.Invoke(target);

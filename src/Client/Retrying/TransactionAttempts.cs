@@ -14,7 +14,7 @@ internal static class TransactionAttempts
 
         public TransactionResult EndOf(RetryResult<TransactionResult> ended) =>
             ended is RetryResult<TransactionResult>.Answered(var answer, var lost)
-                ? transaction.Settled(answer, lost)
+                ? transaction.OrUnknown(answer, lost)
                 : transaction.Failed(ended.Unanswered);
     }
 

@@ -21,7 +21,7 @@ public static class FileIdentity
     /// Whether an open file's path now leads to no file or, except on Windows, to another one. A path that cannot be
     /// examined, as during an outage of a network disk, proves neither.
     /// </summary>
-    public static bool HasLeft(SafeFileHandle file, string path)
+    public static bool IsGoneFromPath(SafeFileHandle file, string path)
     {
         if (IsSame()) return false;
         try

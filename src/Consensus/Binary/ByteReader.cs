@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus.Binary;
 /// <exception cref="CodecException">Thrown by every method: the bytes are not in the format.</exception>
 public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
-    private const string TooShort = "The bytes end too soon.";
+    private const string TooShort = "The data is truncated.";
 
     /// <summary>The index of the last byte that a 64-bit number can take in LEB128 encoding.</summary>
     private const int LastByteOfNumber = 9;

@@ -27,7 +27,9 @@ public static class ConfigurationCodec
     public static void Write(ByteWriter to, ClusterConfiguration configuration)
     {
         var replaced = configuration.IsJoint || configuration.Voters.Any(voter => voter.Joined > 1);
-        var joining = configuration.IsOfOlderProgram ? configuration.Next.Except(configuration.Voters).Single() : null;
+        var joining = configuration.IsLegacyReplacement
+            ? configuration.Next.Except(configuration.Voters).Single()
+            : null;
         var voters = configuration.Voters.RemoveAll(voter => voter.Node == joining?.Node);
         to.Guid(configuration.ClusterId);
         to.Number(configuration.ConfigurationEpoch);
@@ -76,7 +78,7 @@ public static class ConfigurationCodec
         {
             Voters = With(new(joining.Node, Guid.Empty)),
             Next = With(joining with { Joined = others.ConfigurationEpoch }),
-            IsOfOlderProgram = true,
+            IsLegacyReplacement = true,
         };
 
         ImmutableArray<Voter> With(Voter one) => [.. others.Voters.Append(one).OrderBy(voter => voter.Node)];

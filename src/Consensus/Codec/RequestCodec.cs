@@ -112,7 +112,7 @@ public static class RequestCodec
         var voters = new NodeSet(from.UInt32());
         return !ballot.IsNone && voters.Contains(ballot.Node)
             ? new(epoch, ballot, voters) { Scope = scope }
-            : throw new CodecException("A share is prepared by a node that has none.");
+            : throw new CodecException("A share prepare has no ballot, or is not from a voter.");
     }
 
     private static long ReadFloor(ref ByteReader from)

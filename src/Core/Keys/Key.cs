@@ -34,7 +34,7 @@ public readonly record struct Key
     /// Whether this is one of the few system keys on which the cluster itself depends, as opposed to an application's
     /// key (rule R111).
     /// </summary>
-    internal bool IsVital => IsSystem && !IsOfApplication;
+    internal bool IsClusterMetadata => IsSystem && !IsOfApplication;
 
     /// <summary>Checks the text and creates a key from it.</summary>
     /// <param name="error">Why the text is not a key.</param>

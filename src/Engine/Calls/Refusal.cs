@@ -10,7 +10,7 @@ public abstract record Refusal(string Message)
     public sealed record WrongToken()
         : Refusal("The token does not exist, or was revoked; the request was not carried out.");
 
-    public sealed record TokensUnknown()
+    public sealed record TokensUnavailable()
         : Refusal(
             "No majority of the nodes answers, so the token cannot be checked; the request was not carried out. Check "
             + "the other nodes and the network.");
@@ -27,7 +27,7 @@ public abstract record Refusal(string Message)
         $"There is a token '{Name}', or one with the same secret: revoke it first, or choose another name.");
 
     public sealed record TooManyTokens(int Limit)
-        : Refusal($"A cluster has at most {Limit:N0} tokens, and 1 MiB of them: revoke some.");
+        : Refusal($"The token table is full ({Limit:N0} tokens or 1 MiB). Revoke unused tokens.");
 
     public sealed record NoSuchToken(string Name) : Refusal($"No token is named '{Name}'.");
 

@@ -14,7 +14,7 @@ public sealed class KeyEditor(StoreEngine engine)
     /// The maximum number of concurrent transactions on a key that keeps a history: enough to fill the group commit in
     /// progress and the next one.
     /// </summary>
-    private const int SideBySide = 2 * Limits.BatchChanges;
+    private const int MaxConcurrent = 2 * Limits.BatchChanges;
 
     /// <summary>
     /// How long one attempt keeps applying further edits. It is short, because others may be waiting for the key's
@@ -29,8 +29,8 @@ public sealed class KeyEditor(StoreEngine engine)
     private static readonly WriteResult Starved =
         new WriteResult.NotApplied("Too many concurrent changes of this key.");
 
-    private static readonly WriteResult BesideUnknown =
-        new WriteResult.NotApplied("It was grouped with another command on the key, whose outcome is unknown.");
+    private static readonly WriteResult GroupedWithUnknown =
+        new WriteResult.NotApplied("This command was batched with a write to the same key whose outcome is unknown.");
 
     /// <summary>The waiting edits, by the stored key.</summary>
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);
@@ -54,7 +54,7 @@ public sealed class KeyEditor(StoreEngine engine)
         var edit = new Edit(caller, apply, engine.Time.GetTimestamp()) { IsSlow = isSlow };
         var stored = StoreEngine.Stored(caller, key);
         if (_lanes.Add(stored, edit))
-            _ = _lanes.RunAsync(stored, new BusyKey(engine, key, () => _lanes.TakeWaiting(stored)).RunAsync);
+            _ = _lanes.RunAsync(stored, new EditRunner(engine, key, () => _lanes.TakeWaiting(stored)).RunAsync);
         return new(edit.Task);
     }
 
@@ -77,7 +77,7 @@ public sealed class KeyEditor(StoreEngine engine)
     /// of them may write the key.
     /// </summary>
     /// <param name="takeWaiting">Takes the edits that have arrived meanwhile.</param>
-    private sealed class BusyKey(StoreEngine engine, Key key, Func<Edit[]> takeWaiting)
+    private sealed class EditRunner(StoreEngine engine, Key key, Func<Edit[]> takeWaiting)
     {
         /// <summary>The edits of the attempt in progress.</summary>
         private List<Edit> _attempt = [];
@@ -96,7 +96,7 @@ public sealed class KeyEditor(StoreEngine engine)
             {
                 if (_attempt.Count > 1 && engine.MayKeepHistory(caller, key))
                 {
-                    await RunEachAsync(new(_attempt), mayLock ? SideBySide : 1);
+                    await RunEachAsync(new(_attempt), mayLock ? MaxConcurrent : 1);
                     continue;
                 }
                 var locks = hasLost && mayLock;
@@ -114,7 +114,8 @@ public sealed class KeyEditor(StoreEngine engine)
                 else if (ended.Refusal is Refusal.CollectionTooLong && _attempt.Count > 1) together = 1;
                 else
                     foreach (var edit in _attempt)
-                        edit.SetResult(ended.Value is WriteResult.Unknown && !edit.HasAltered ? BesideUnknown : ended);
+                        edit.SetResult(
+                            ended.Value is WriteResult.Unknown && !edit.HasAltered ? GroupedWithUnknown : ended);
             }
         }
 
@@ -131,7 +132,7 @@ public sealed class KeyEditor(StoreEngine engine)
         private Task RunEachAsync(ConcurrentQueue<Edit> edits, int atOnce) =>
             Task.WhenAll(Enumerable.Range(0, atOnce).Select(async _ =>
             {
-                var single = new BusyKey(engine, key, () => []) { IsContended = true };
+                var single = new EditRunner(engine, key, () => []) { IsContended = true };
                 while (edits.TryDequeue(out var edit)) await single.RunAsync([edit]);
             }));
 

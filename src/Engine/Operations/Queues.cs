@@ -71,7 +71,7 @@ public static class Queues
 
     /// <summary>
     /// Deletes a listed entry if it is unchanged. After an unknown outcome it retries once with the same id, which
-    /// settles the outcome if the retry commits.
+    /// determines the outcome if the retry commits.
     /// </summary>
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)

@@ -24,7 +24,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     {
         if (caller.Lacks(Role.Admin) is { } forbidden) return forbidden;
         engine.Audit.Record(caller, "restore", comesInRuns: true);
-        var unlimited = caller with { Rules = DoorRules.Default };
+        var unlimited = caller with { Rules = FrontEndRules.Default };
         foreach (var entry in entries)
             if ((engine.RefusalOf(unlimited, entry.Key, mustExist: true) ?? RefusalOfHistory(entry)) is { } refusal)
                 return refusal;
@@ -71,7 +71,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             states[0].Value is { } current && SequenceKeys.Advances(head.Value, current)
                 ? new([new(0, head.Value, states[0].Expiry)])
                 : TransactionDecision.None));
-        var ended = await engine.TransactAsync(caller with { Rules = DoorRules.Default }, plan, cancellation);
+        var ended = await engine.TransactAsync(caller with { Rules = FrontEndRules.Default }, plan, cancellation);
         if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
         return ended.Value is WriteResult.Committed ? Fate.Existing : FateOf(ended.Value);
     }

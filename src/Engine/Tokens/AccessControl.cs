@@ -48,10 +48,11 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         return read.Refusal is { } refusal ? refusal : read.Value.Table;
     }
 
-    public ValueTask<Result<WriteResult>> CreateAsync(Caller caller, TokenDraft draft, CancellationToken cancellation)
+    public ValueTask<Result<WriteResult>> CreateAsync(
+        Caller caller, TokenRequest wanted, CancellationToken cancellation)
     {
-        if (draft.Problem() is { } problem) return new(new Refusal.Invalid(problem));
-        var token = draft.ToToken(time.GetUtcNow());
+        if (wanted.Problem() is { } problem) return new(new Refusal.Invalid(problem));
+        var token = wanted.ToToken(time.GetUtcNow());
         return ChangeAsync(caller, $"create the token {token.Name}", With, cancellation);
 
         Result<TokenTable> With(TokenTable table) => table.Tokens switch

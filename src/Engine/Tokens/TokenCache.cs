@@ -28,7 +28,7 @@ public sealed class TokenCache(ISystemStore store, TimeProvider time)
         var known = _snapshot;
         if (known is null || AgeOf(known) > MaxAge) known = await ReadAsync(RefreshAge);
         else if (AgeOf(known) > RefreshAge) _ = ReadAsync(RefreshAge);
-        if (known is null) return new Refusal.TokensUnknown();
+        if (known is null) return new Refusal.TokensUnavailable();
         if (known.Table.Find(secret) is { } token) return token;
         // It may have been created a moment ago, at another node.
         if (AgeOf(known) > Pause) known = await ReadAsync(Pause) ?? known;

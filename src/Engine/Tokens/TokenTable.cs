@@ -56,5 +56,5 @@ public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web, UseStringEnumConverter = true, AllowDuplicateProperties = false)]
 [JsonSerializable(typeof(TokenTable))]
-[JsonSerializable(typeof(TokenDraft))]
+[JsonSerializable(typeof(TokenRequest))]
 public sealed partial class TokenJson : JsonSerializerContext;

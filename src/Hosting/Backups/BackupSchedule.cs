@@ -16,7 +16,7 @@ namespace OrleansKv.Hosting.Backups;
 internal sealed class BackupSchedule(
     NodeOptions node, StoreEngine engine, ILogger log, Func<long> clearEpoch, Func<Task> completed)
 {
-    private static readonly Caller Self = new(Grant.Everything("the backup schedule"), DoorRules.Default);
+    private static readonly Caller Self = new(Grant.Everything("the backup schedule"), FrontEndRules.Default);
 
     private readonly TimeProvider _time = engine.Time;
     private readonly long _started = engine.Time.GetTimestamp();

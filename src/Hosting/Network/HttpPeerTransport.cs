@@ -102,7 +102,7 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
 
         public PipeReader Input { get; }
 
-        public PeerProgram Program => PeerServer.ProgramIn(
+        public PeerRelease Release => PeerServer.ReleaseIn(
             name => _response.Headers.TryGetValues(name, out var values) ? values.First() : null);
 
         public async ValueTask DisposeAsync()

@@ -112,7 +112,7 @@ public sealed record ListenAddress(string What, string Text)
         + (OutgoingPorts.Include(Port) && IsTaken(why) ? $". {OutgoingPorts.Warning(Port)}" : ""),
         why)
     {
-        MayPass = true,
+        IsTransient = true,
     };
 
     /// <summary>Whether an exception means that the address is in use.</summary>

@@ -118,7 +118,7 @@ internal sealed class PeerServer : IPeerServer
 
     /// <summary>Reads the range of protocol versions that a peer supports from its headers.</summary>
     /// <param name="header">Returns the value of a header; null if it is missing.</param>
-    public static PeerProgram ProgramIn(Func<string, string?> header)
+    public static PeerRelease ReleaseIn(Func<string, string?> header)
     {
         return new(LevelIn(OldestLevelHeader), LevelIn(LevelHeader));
 
@@ -226,7 +226,7 @@ internal sealed class PeerServer : IPeerServer
             context.Response.Headers.Upgrade = Protocol;
             return;
         }
-        if (!ProgramIn(name => context.Request.Headers[name]).Suits(_self.Level))
+        if (!ReleaseIn(name => context.Request.Headers[name]).Suits(_self.Level))
         {
             context.Response.StatusCode = StatusCodes.Status409Conflict; // the link to that peer logs it
             return;

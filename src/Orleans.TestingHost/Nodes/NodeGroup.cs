@@ -10,7 +10,7 @@ namespace OrleansKv.TestingHost.Nodes;
 
 /// <summary>
 /// Manages the three nodes of a test cluster. It applies faults and repairs one at a time, and waits for the nodes to
-/// settle after each.
+/// converge after each.
 /// </summary>
 internal sealed class NodeGroup : IAsyncDisposable
 {
@@ -117,7 +117,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies one fault or repair at a time, on the thread pool, and waits until the nodes have settled.
+    /// Applies one fault or repair at a time, on the thread pool, and waits until the nodes have converged.
     /// </summary>
     /// <remarks>The nodes must not run in the synchronization context of a test framework.</remarks>
     private Task ChangeAsync(Func<Task> change) => Task.Run(async () =>
@@ -127,7 +127,7 @@ internal sealed class NodeGroup : IAsyncDisposable
         {
             await change();
             await Silos.UpdateMembershipAsync(Nodes);
-            await Waits.UntilAsync(() => Running.Select(Unsettled).FirstOrDefault(what => what is not null));
+            await Waits.UntilAsync(() => Running.Select(PendingWork).FirstOrDefault(what => what is not null));
         }
         finally
         {
@@ -155,7 +155,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     }
 
     /// <returns>What the node has yet to notice or to do; null if nothing is left.</returns>
-    private string? Unsettled(TestNode node)
+    private string? PendingWork(TestNode node)
     {
         if (node.Failure is { } failure) throw new IOException($"{node.Id} has failed: {failure.Message}", failure);
         var (host, connected) = (node.Host, NodeSet.Of(Connected.Select(each => each.Id)));

@@ -60,7 +60,7 @@ internal sealed class PeerNetwork
     {
         public PipeReader Input => this;
 
-        public PeerProgram Program => real.Program;
+        public PeerRelease Release => real.Release;
 
         public override async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken)
         {

@@ -81,7 +81,7 @@ internal sealed class KeyValueGrainStorage(
             var stored = await FindAsync<T>(row, cancellationToken);
             var etag = stored?.ETag;
             if (settles && NeedsNewRevision(typeof(T)))
-                (stored, etag) = await SettleAsync<T>(row, stored, cancellationToken);
+                (stored, etag) = await WriteBackAsync<T>(row, stored, cancellationToken);
             grainState.State = stored is { Exists: true, Bytes: var bytes } ? Deserialize<T>(bytes) : Create<T>();
             journal?.CorrectBit(grainState.State!);
             grainState.ETag = etag;
@@ -128,7 +128,7 @@ internal sealed class KeyValueGrainStorage(
     /// stored, or that is still in transit. Each such write expects an older revision, and so can no longer land.
     /// </summary>
     /// <returns>The state, which was read again if it had changed, and its new ETag.</returns>
-    private async Task<(StoredState?, string)> SettleAsync<T>(
+    private async Task<(StoredState?, string)> WriteBackAsync<T>(
         Row row, StoredState? stored, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)

@@ -98,7 +98,7 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
         Refusal.NotAKey or Refusal.KeyTooLong => BeyondLimits("a key", refusal.Message),
         Refusal.Overloaded => Overloaded,
         Refusal.Unavailable(var reason) => NotDone(reason),
-        Refusal.TokensUnknown => NotDone("No majority of the nodes answers, so the token cannot be checked."),
+        Refusal.TokensUnavailable => NotDone("No majority of the nodes answers, so the token cannot be checked."),
         _ => new($"ERR {refusal.Message}"),
     };
 

@@ -118,9 +118,9 @@ internal sealed class BackgroundWork
             // The order of these reads matters. Erasing the last cleared row raises the floor, so the floor is read
             // after the flag. A clear in between makes the flag outdated, so the epoch is read twice.
             var epoch = _replica.Store.State.Epoch;
-            var isTidy = _rows.IsTidy;
+            var hasErasedCleared = _rows.HasErasedCleared;
             var state = _replica.Store.State;
-            return new(state.Epoch, state.Floor.Revision, isTidy && state.Epoch == epoch);
+            return new(state.Epoch, state.Floor.Revision, hasErasedCleared && state.Epoch == epoch);
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class BackgroundWork
         string? reported = null;
         while (!_stop.IsCancellationRequested && !_voters.IsServing)
         {
-            if (hasMajority()) _voters.Serve();
+            if (hasMajority()) _voters.MarkServing();
             if (_cluster.Clock.Now >= quietUntil && _voters.CheckObstacle is { } obstacle && obstacle != reported)
             {
                 Log.VoteDelayed(_log, obstacle);

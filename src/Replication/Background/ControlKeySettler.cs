@@ -40,7 +40,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
             if (voters.Voting is { } mine && cluster.Replicas.ReachesMajority)
             {
                 if (!mine.Equals(_configuration)) Watch(mine);
-                await Task.WhenAll(_keys.Select(LookAsync)).WaitAsync(cancellation);
+                await Task.WhenAll(_keys.Select(CheckAsync)).WaitAsync(cancellation);
                 pause = cluster.Timing.Round;
             }
             await cluster.Clock.PauseAsync(Math.Min(pause, LongestPause), cancellation);
@@ -61,18 +61,18 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         // releases up to 0.8 changed an existing key without a prepare.
         WatchedKey Shared(Key key) => new(key, cluster)
         {
-            MayLackEvidence = mine is { IsJoint: false, ConfigurationEpoch: > 1 }
+            NeedsProposal = mine is { IsJoint: false, ConfigurationEpoch: > 1 }
                 || replica.TryReadLocal(key) is not null,
         };
     }
 
-    private async Task LookAsync(WatchedKey watched)
+    private async Task CheckAsync(WatchedKey watched)
     {
         var chosen = await SettleAsync(watched);
         if (watched.Key != ControlKeys.ClearTarget) return;
         _clearTarget = Math.Max(_clearTarget, ClearTarget.Of(chosen?.Value));
         if (_clearTarget > cluster.Terms.Epoch) await Majority.InstallAsync(cluster, _clearTarget);
-        if (!watched.MayLackEvidence && _clearTarget <= cluster.Terms.Epoch) gate.AwaitsClear = false;
+        if (!watched.NeedsProposal && _clearTarget <= cluster.Terms.Epoch) gate.AwaitsClear = false;
     }
 
     /// <summary>Makes sure that an entry is chosen at or above every ballot that this replica has promised.</summary>
@@ -81,7 +81,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
     {
         if (!replica.TryReadRow(watched.Key, out var row)) return null;
         var promised = row?.Promised ?? Ballot.None;
-        if (!watched.MayLackEvidence)
+        if (!watched.NeedsProposal)
         {
             if (row is null || promised <= watched.SettledUpTo) return null;
             if (promised == row.Accepted && await IsChosenAsync(watched, promised))
@@ -125,7 +125,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         public ClusterContext Deciders => deciders;
 
         /// <summary>Whether the key must be proposed once, whatever its row shows.</summary>
-        public bool MayLackEvidence { get; set; }
+        public bool NeedsProposal { get; set; }
 
         /// <summary>Whether the last check found a promise or an entry that was not known to be decided.</summary>
         public bool WasOpen { get; set; }
@@ -136,7 +136,7 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         public void MarkSettled(Ballot promised)
         {
             SettledUpTo = promised;
-            MayLackEvidence = false;
+            NeedsProposal = false;
             WasOpen = false;
         }
     }

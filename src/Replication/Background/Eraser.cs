@@ -81,7 +81,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     /// </summary>
     private async Task<bool> AreVotersReadyAsync()
     {
-        if (!tombstones.ReachesAllVoters || IsCatchingUp())
+        if (!tombstones.CanEraseNow || IsCatchingUp())
         {
             _awaited = store.LastChange;
             return false;

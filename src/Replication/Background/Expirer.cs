@@ -113,7 +113,7 @@ internal sealed class Expirer
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        _replica.Committed += Announce;
+        _replica.Committed += NoteCommit;
         try
         {
             while (!cancellation.IsCancellationRequested)
@@ -127,7 +127,7 @@ internal sealed class Expirer
         }
         finally
         {
-            _replica.Committed -= Announce;
+            _replica.Committed -= NoteCommit;
             _walk.Restart(); // the next run must find the keys that this one dropped, and those committed in between
         }
     }
@@ -136,7 +136,7 @@ internal sealed class Expirer
     /// Notes the expiries, locks and history trims of a commit, on the writer thread. The same value may be noted more
     /// than once.
     /// </summary>
-    private void Announce(StoreBatch committed)
+    private void NoteCommit(StoreBatch committed)
     {
         foreach (var (key, row) in committed.Rows)
         {

@@ -45,7 +45,7 @@ internal sealed class ExpiryQueue(int smallestBound)
     public void Set(Key key, long due)
     {
         if (due >= Horizon) _dueAt.Remove(key); // the next walk finds it
-        else if (!_dueAt.TryGetValue(key, out var known) || Record(key, known, due)) Add(key, due);
+        else if (!_dueAt.TryGetValue(key, out var known) || !TryPostpone(key, known, due)) Add(key, due);
         if (_dueAt.Count >= 2 * Bound) Trim();
     }
 
@@ -63,12 +63,12 @@ internal sealed class ExpiryQueue(int smallestBound)
     }
 
     /// <summary>Postpones a queued key, unless its new due time is earlier.</summary>
-    /// <returns>True when the key must be queued again, because it is due earlier than before.</returns>
-    private bool Record(Key key, long known, long due)
+    /// <returns>False if the key is due earlier than before, and so must be queued again.</returns>
+    private bool TryPostpone(Key key, long known, long due)
     {
-        if (due < known) return true;
+        if (due < known) return false;
         _dueAt[key] = due;
-        return false;
+        return true;
     }
 
     private void Add(Key key, long due)

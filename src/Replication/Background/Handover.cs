@@ -65,7 +65,7 @@ internal sealed class Handover(
         // The seal passes the old voters' promises on to the new voters, which could otherwise accept an unfinished
         // write that a later one has superseded (rule R74).
         if ((_seal ??= await SurveyAsync()) is not { } seal)
-            return $"no majority of {joint.Current} has counted its keys and answered";
+            return $"no majority of {joint.Current} has finished counting its keys and responded";
         var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
         return await (_disputed is null ? CompareAsync(request) : ProveEachAsync(request));
     }

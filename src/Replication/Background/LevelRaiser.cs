@@ -26,7 +26,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         {
             if (voters.Known?.ToQuorum() is not { } quorum) return null;
             var older = Older;
-            if (voters.HasThreeReleases || (!older.IsEmpty && !quorum.IsMet(quorum.Members - older)))
+            if (voters.OlderNodesCanDecide || (!older.IsEmpty && !quorum.IsMet(quorum.Members - older)))
                 return (ProblemCodes.OlderNodes,
                     $"{cluster.Self} cannot serve beside the release before 0.6 on {older}: upgrade all nodes now"
                     + (voters.Level < FeatureLevel.Oldest
@@ -69,7 +69,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     /// <returns>The highest level that the disk may enter now; 0: none.</returns>
     private async Task<int> NextAsync()
     {
-        if (!voters.MayVote || voters.HasThreeReleases || voters.Known?.ToQuorum() is not { } quorum) return 0;
+        if (!voters.MayVote || voters.OlderNodesCanDecide || voters.Known?.ToQuorum() is not { } quorum) return 0;
         var knownToAll = quorum.Members.ToArray().Min(LevelKnownTo);
         if (knownToAll > 0) return Math.Min(knownToAll, FeatureLevel.Latest);
         return voters.AwaitsUpgrade && (await SurveyAsync(quorum)).Permits(quorum) ? FeatureLevel.Oldest : 0;
@@ -103,7 +103,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     {
         try
         {
-            await voters.EnterAsync(level);
+            await voters.RaiseLevelAsync(level);
             Log.LevelRaised(log, cluster.Self, level);
         }
         catch (IOException)

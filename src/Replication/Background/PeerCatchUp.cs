@@ -191,7 +191,7 @@ internal sealed class PeerCatchUp(
     /// <returns>False when this replica did not store it.</returns>
     private async Task<bool> InstallAsync(long epoch) =>
         epoch <= cluster.Terms.Epoch
-        || await HandleAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
+        || await HandleCopyAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
 
     /// <summary>
     /// Examines the peer's changes page by page, and fetches the entries that are newer than this replica's.
@@ -414,7 +414,7 @@ internal sealed class PeerCatchUp(
         if (replica.Erasures.Covers(copy)) return true;
         var reply = provenSince is { } generation
             ? await replica.LearnAsync(copy, _configuration, generation)
-            : await HandleAsync(copy);
+            : await HandleCopyAsync(copy);
         // The repair must propose above the promise, or this replica would refuse its accept as well.
         if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
         return reply switch
@@ -427,7 +427,7 @@ internal sealed class PeerCatchUp(
         };
     }
 
-    private Task<Reply> HandleAsync(Request request) => replica.HandleAsync(request, _configuration);
+    private Task<Reply> HandleCopyAsync(Request request) => replica.HandleCopyAsync(request, _configuration);
 
     private Task<PeerReply> AskAsync(PeerRequest request) =>
         link.AskAsync(request with { ConfigurationEpoch = _configuration });

@@ -44,7 +44,7 @@ internal sealed class ReplicaComparison(
     /// <summary>
     /// How long to keep comparing undecided keys without any progress, in milliseconds; 30 s by default.
     /// </summary>
-    private int SettleTimeout => 12 * cluster.Timing.Operation;
+    private int RecheckTimeout => 12 * cluster.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
@@ -77,7 +77,7 @@ internal sealed class ReplicaComparison(
             var range = await DigestAsync(after, last, cancellation);
             if (!range.IsSame) await CompareAsync(after, range.End, cancellation);
             _keys += range.Keys;
-            if (_open.Count >= MaxOpen || range.End == last) await SettleAsync(cancellation);
+            if (_open.Count >= MaxOpen || range.End == last) await RecheckAsync(cancellation);
             await PaceAsync(range.Bytes, cancellation);
             after = range.End;
         }
@@ -143,9 +143,9 @@ internal sealed class ReplicaComparison(
     }
 
     /// <summary>Rechecks the undecided keys, pausing for catch-up, until all match or progress stops.</summary>
-    private async Task SettleAsync(CancellationToken cancellation)
+    private async Task RecheckAsync(CancellationToken cancellation)
     {
-        for (var end = cluster.Clock.Now + SettleTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
+        for (var end = cluster.Clock.Now + RecheckTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
         {
             await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
             if (cancellation.IsCancellationRequested) return;
@@ -153,7 +153,7 @@ internal sealed class ReplicaComparison(
             var open = _open.ToArray();
             _open.Clear();
             foreach (var page in open.Chunk(Page)) _open.AddRange(await CompareOnceAsync(page, cancellation));
-            if (_open.Count < before) end = cluster.Clock.Now + SettleTimeout;
+            if (_open.Count < before) end = cluster.Clock.Now + RecheckTimeout;
         }
         if (_open.Exists(key => !key.IsDifferent))
             throw new IOException("a replica is still catching up, so its newest entries cannot be compared");

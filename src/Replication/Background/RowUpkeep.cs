@@ -25,7 +25,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     private readonly LogThrottle _throttle = new(cluster.Time);
 
     /// <summary>Whether no row of an older clear epoch is left.</summary>
-    public bool IsTidy => _cleared.IsDone;
+    public bool HasErasedCleared => _cleared.IsDone;
 
     public Task RunAsync(LoopRunner loops, CancellationToken cancellation)
     {
@@ -40,7 +40,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
 
     private int Count()
     {
-        if (!replica.Store.CountKeys()) return IdlePause;
+        if (!replica.Store.WarmUpStep()) return IdlePause;
         // A handover waits until the rows are counted (rule R74).
         return cluster.Replicas.Quorum.IsJoint && replica.Store.HighestOfAll is null ? ShortPause : ReadingPause;
     }

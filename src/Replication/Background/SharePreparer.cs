@@ -92,12 +92,12 @@ internal sealed class SharePreparer(
         // Which keys belong to this node depends on the voters, so no term is prepared while they change (rule R78).
         if (quorum.IsJoint) return null;
         var request = _unfinished = NextRequest(quorum.Members);
-        var floors = await Task.WhenAll(links.Select(link => SettleAsync(link, request, cancellation)));
-        var settled = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
+        var floors = await Task.WhenAll(links.Select(link => PromiseAndCopyAsync(link, request, cancellation)));
+        var promised = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
 
         // The term lets proposers start from this replica's rows. Unless those include everything that a majority had
         // accepted, a write could overwrite a chosen value without seeing it (rule R58).
-        if (!quorum.IsMet(settled.With(cluster.Self))) return null;
+        if (!quorum.IsMet(promised.With(cluster.Self))) return null;
         if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
         _unfinished = null;
         return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0) { Doubted = _pause.Wake };
@@ -121,7 +121,7 @@ internal sealed class SharePreparer(
     /// lower bound for new revisions is read last, so that it covers rows erased meanwhile.
     /// </summary>
     /// <returns>The revision floor of the peer; null if it does not count for the majority.</returns>
-    private async Task<long?> SettleAsync(
+    private async Task<long?> PromiseAndCopyAsync(
         PeerLink link, Request.PrepareShare request, CancellationToken cancellation)
     {
         if (!IsAwaited(link) || catchUp.For(link.Node) is not { } copy) return null;
@@ -146,7 +146,7 @@ internal sealed class SharePreparer(
 
     /// <returns>The peer's revision floor; null unless it has erased all rows from before the term's epoch.</returns>
     private static async Task<long?> FloorAsync(PeerLink link, Request.PrepareShare request) =>
-        await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { IsTidy: true } point
+        await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { HasErasedCleared: true } point
         && point.Epoch == request.Epoch
             ? point.Revision
             : null;

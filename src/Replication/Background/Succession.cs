@@ -25,7 +25,7 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
     /// The disconnected voters that block a disk replacement begun by an older release. Any of them might still run
     /// that release, and end the replacement on its own.
     /// </summary>
-    public NodeSet Outdated(ClusterConfiguration current) => current.IsOfOlderProgram
+    public NodeSet Outdated(ClusterConfiguration current) => current.IsLegacyReplacement
         ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.IsConnected != true)
         : default;
 

@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Background;
 internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance store)
 {
     /// <summary>Whether tombstones can be erased at present.</summary>
-    public bool ReachesAllVoters => CanErase(cluster.Replicas.Quorum);
+    public bool CanEraseNow => CanErase(cluster.Replicas.Quorum);
 
     /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
     public bool IsResponsible(Key key) =>

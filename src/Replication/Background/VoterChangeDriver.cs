@@ -119,7 +119,7 @@ internal sealed class VoterChangeDriver(
     private string? ProblemOf(ClusterConfiguration mine, NodeSet voting)
     {
         var outdated = Succession.Outdated(mine);
-        if (!outdated.IsEmpty) return $"an older version began it, so {outdated} must be up and upgraded";
+        if (!outdated.IsEmpty) return $"an older release began it, so {outdated} must be up and upgraded";
         var quorum = mine.ToQuorum();
         if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";
         return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Clock.Now - _diskAbsentSince < Patience

@@ -40,7 +40,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             // Another voter may complete an earlier attempt, so a later refusal does not mean that nothing has begun.
             if (result.IsUndecided) undecided = result;
             var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
-            if (!result.MayPass || !isPatient || stop.IsCancellationRequested) return undecided ?? result;
+            if (!result.IsTransient || !isPatient || stop.IsCancellationRequested) return undecided ?? result;
             await cluster.Clock.PauseAsync(RetryPause, stop);
         }
     }
@@ -57,11 +57,11 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (result.IsDone) return await ConfirmUnchangedAsync(mine);
         if (next is null) return result;
         var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, cluster.Self);
-        if (await InviteAsync(mine, next) is { } absent) return result with { Refusal = absent, MayPass = true };
+        if (await InviteAsync(mine, next) is { } absent) return result with { Refusal = absent, IsTransient = true };
         var (problem, isUndecided) = await DecideAsync(mine, next, isAlone);
         if (problem is null && !next.IsJoint)
             problem = "An earlier, unfinished change had to be canceled first: try again.";
-        return result with { Refusal = problem, MayPass = problem is not null, IsUndecided = isUndecided };
+        return result with { Refusal = problem, IsTransient = problem is not null, IsUndecided = isUndecided };
     }
 
     private async Task<VoterChangeResult> CancelAsync(ClusterConfiguration mine)
@@ -70,7 +70,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var (problem, isUndecided) = await DecideAsync(mine, mine.Cancel(), isAlone: false);
         if (problem is not null && mine.Finish().Equals(voters.Known))
             return new(mine.Target, Refusal: $"The change has just ended: the voters are {mine.Target}.");
-        return new(mine.Current, IsDone: problem is null, problem, MayPass: problem is not null, isUndecided);
+        return new(mine.Current, IsDone: problem is null, problem, IsTransient: problem is not null, isUndecided);
     }
 
     /// <summary>
@@ -82,7 +82,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var chosen = await succession.DecideAsync(mine, null);
         if (mine.Equals(chosen)) return new(mine.Current, IsDone: true);
         var problem = chosen is null ? $"No majority of {mine.Current} answered in time: try again." : ChangedMeanwhile;
-        return new(mine.Current, IsDone: false, problem, MayPass: true);
+        return new(mine.Current, IsDone: false, problem, IsTransient: true);
     }
 
     /// <summary>
@@ -103,7 +103,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         if (await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
         var lost = UndecidedVoterChange.Message($"{self} passed the request to {voter.Node}, which did not answer.");
-        return new(known.Target, false, lost, MayPass: true, IsUndecided: true);
+        return new(known.Target, false, lost, IsTransient: true, IsUndecided: true);
     }
 
     /// <summary>
@@ -131,7 +131,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
             var answer =
                 links.Find(disk.Node) is { } link ? await link.Connection.GreetAsync(invited: disk.DiskId) : null;
             if (answer is null)
-                return $"{disk.Node} does not accept being added: check that it is up, and runs this version.";
+                return $"{disk.Node} did not answer the invitation to join: check that it is up and runs this release.";
 
             // Only the stored configuration proves that this disk accepted the invitation, and so was empty. Old rows
             // could bring back keys whose tombstones have been erased (rule R73).
@@ -163,7 +163,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         ClusterConfiguration mine, ClusterConfiguration next, bool isAlone)
     {
         if (succession.Outdated(mine) is { IsEmpty: false } outdated)
-            return ($"An older version began this change, so {outdated} must be up and upgraded first.", false);
+            return ($"An older release began this change, so {outdated} must be up and upgraded first.", false);
         var chosen = await succession.DecideAsync(mine, next, isAlone);
         if (next.Equals(chosen ?? voters.Known)) return (null, false);
         return chosen is null || mine.Equals(chosen)

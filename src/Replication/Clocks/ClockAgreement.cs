@@ -9,10 +9,10 @@ namespace OrleansKv.Replication.Clocks;
 internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, ReplicationTiming timing)
 {
     /// <summary>The longest that changes wait for the clock of a voter that seems down, in milliseconds.</summary>
-    private const long MeetingTime = 3000;
+    private const long WaitForDownVoter = 3000;
 
     /// <summary>The longest that changes wait for the clock of a voter that seems up, in milliseconds.</summary>
-    private const long LongestMeeting = 30_000;
+    private const long WaitForLiveVoter = 30_000;
 
     private readonly Lock _gate = new();
 
@@ -69,7 +69,7 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     /// begun to disagree.
     /// </summary>
     public bool AwaitsAnotherClock(ClockReading median) =>
-        IsDisputed(median) && time.Uptime - NoteDispute(median) < MeetingTime;
+        IsDisputed(median) && time.Uptime - NoteDispute(median) < WaitForDownVoter;
 
     /// <summary>
     /// Whether changes must not use this reading: its clocks disagree, and another voter's clock is about to break the
@@ -79,7 +79,7 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     {
         if (median.Latest - median.Earliest <= ClockCheck.Tolerance) return false;
         var isClockExpected = time.Voters.Any(voter => voter is { IsExpected: true, Clock.IsKnown: false });
-        if (isClockExpected && time.Uptime - NoteDispute(median) < LongestMeeting) return true;
+        if (isClockExpected && time.Uptime - NoteDispute(median) < WaitForLiveVoter) return true;
 
         // This comes last, because the missing pong may have arrived since the reading was taken.
         return median.Latest - time.Median.Latest > ClockCheck.Tolerance;
@@ -92,8 +92,8 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
         // The time is read first, so that the checks below see any step that it includes.
         var now = time.Median.Latest;
         Observe();
-        var isSettled = time.Uptime - Volatile.Read(ref _aheadAt) > HealingWait && !steps.HasSteppedWithin(HealingWait);
-        return isSettled && FutureTimes.IsAhead(stored, now) ? now : null;
+        var isSteady = time.Uptime - Volatile.Read(ref _aheadAt) > HealingWait && !steps.HasSteppedWithin(HealingWait);
+        return isSteady && FutureTimes.IsAhead(stored, now) ? now : null;
     }
 
     private bool IsDisputed(ClockReading median) => median.Latest - median.Earliest > ClockCheck.Tolerance

@@ -31,8 +31,8 @@ public abstract record FormationStep
     public sealed record Leave(ClusterConfiguration Configuration) : FormationStep;
 
     /// <summary>The node does not belong to this cluster and must stop.</summary>
-    /// <param name="MayPass">Whether the problem may be temporary, so that the next start could succeed.</param>
-    public sealed record Refuse(string Reason, bool MayPass = false) : FormationStep;
+    /// <param name="IsTransient">Whether the problem may be temporary, so that the next start could succeed.</param>
+    public sealed record Refuse(string Reason, bool IsTransient = false) : FormationStep;
 }
 
 /// <summary>
@@ -92,7 +92,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
     /// <summary>
     /// Sets the node names from the cluster file. If they have changed, the empty disks met so far are forgotten.
     /// </summary>
-    public void List(string names)
+    public void SetNames(string names)
     {
         if (names != _configured) _empty.Clear();
         _configured = names;

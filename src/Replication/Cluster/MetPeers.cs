@@ -41,14 +41,14 @@ internal sealed class MetPeers(SeenDisks seen)
     /// The peer's last handshake message, if its disk is not marked as lost and this node has recorded its current
     /// boot; otherwise null.
     /// </summary>
-    public Hello? Counted(NodeId peer) =>
+    public Hello? TrustedHello(NodeId peer) =>
         _hellos.GetValueOrDefault(peer) is { IsLost: false } hello && seen.IsKnown(peer, hello.DiskId, hello.Starts)
             ? hello
             : null;
 
     /// <summary>The peer's disk id; null if it is unknown, or is not the one in the configuration.</summary>
     public Guid? VotingDisk(NodeId peer, ClusterConfiguration? configuration) =>
-        Counted(peer)?.DiskId is { } disk && configuration?.Find(peer)?.DiskId == disk ? disk : null;
+        TrustedHello(peer)?.DiskId is { } disk && configuration?.Find(peer)?.DiskId == disk ? disk : null;
 
     /// <summary>Whether the peer has sent a hello, and its disk is known to have no vote.</summary>
     public bool IsRefused(NodeId peer, ClusterConfiguration? configuration) =>

@@ -27,12 +27,12 @@ internal static class Reconfiguration
         var added = (begun.Voters - mine.Current) | change.Replace;
         if (ProblemOfRequest(mine, change) is { } wrong) return (begun with { Refusal = wrong }, null);
         foreach (var node in added.ToArray())
-            if (ProblemOfDisk(mine, node, survey) is var (problem, mayPass))
-                return (begun with { Refusal = problem, MayPass = mayPass }, null);
+            if (ProblemOfDisk(mine, node, survey) is var (problem, isTransient))
+                return (begun with { Refusal = problem, IsTransient = isTransient }, null);
         var next = Survivor(mine, change, survey.Self)
             .Begin(begun.Voters, added.ToArray().ToDictionary(node => node, node => survey.Met[node].DiskId));
         return ProblemOfNodes(next, survey) is { } absent
-            ? (begun with { Refusal = absent, MayPass = true }, null)
+            ? (begun with { Refusal = absent, IsTransient = true }, null)
             : (begun, next);
     }
 
@@ -92,7 +92,8 @@ internal static class Reconfiguration
 
     /// <summary>Why a node's disk cannot be added, and whether that may be temporary.</summary>
     /// <returns>Null if the node runs with a disk that may be added.</returns>
-    private static (string Problem, bool MayPass)? ProblemOfDisk(ClusterConfiguration mine, NodeId node, Survey survey)
+    private static (string Problem, bool IsTransient)? ProblemOfDisk(
+        ClusterConfiguration mine, NodeId node, Survey survey)
     {
         var empty = $"Stop {node}, move its data folder away, start it with an empty one, and try again.";
         var healthy = $"{node} still has its registered disk, so there is nothing to replace. To move it, add another"

@@ -17,7 +17,7 @@ public static class RestoredDisks
     internal static FormationStep.Refuse Refusal(NodeId peer) => new(
         $"it has loaded a backup, but {peer} already belongs to a cluster. Start it again: it then drops the backup."
         + " To restore the backup instead, start all nodes with empty folders",
-        MayPass: true);
+        IsTransient: true);
 
     /// <summary>
     /// The initial catch-up positions of a disk that was restored from a backup. The other founding voters have the

@@ -8,7 +8,7 @@ public sealed class StartException(string message, Exception? inner = null) : Ex
     public StartException(IReadOnlyList<string> problems) : this(string.Join("; ", problems)) => Problems = problems;
 
     /// <summary>Whether the failure may be temporary, so that simply starting the node again may work.</summary>
-    public bool MayPass { get; init; }
+    public bool IsTransient { get; init; }
 
     /// <summary>One line for each thing that is wrong.</summary>
     public IReadOnlyList<string> Problems { get; } = [message];

@@ -94,7 +94,8 @@ internal sealed class VoteCheck(ReplicaOptions options, Guid disk, TimeProvider 
         foreach (var (peer, (text, at)) in _objections)
             if (time.GetElapsedTime(at) < ObjectionLife)
                 return $"{self} does not vote, because {peer} {text}. If the data folder of {self} is an old copy,"
-                    + $" move it away and replace the disk. If that of {peer} has run in a test cluster, stop {peer}";
+                    + $" move it away and replace the disk. If the data folder of {peer} was used in a test"
+                    + $" cluster, stop {peer}";
         return null;
     }
 

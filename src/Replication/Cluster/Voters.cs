@@ -88,12 +88,12 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// </summary>
     public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver && !AwaitsUpgrade;
 
-    public bool AwaitsUpgrade => _level < FeatureLevel.Oldest || HasThreeReleases;
+    public bool AwaitsUpgrade => _level < FeatureLevel.Oldest || OlderNodesCanDecide;
 
     public PeerReleases Releases => _releases;
 
     /// <inheritdoc cref="PeerReleases.LetOlderDecide"/>
-    public bool HasThreeReleases => !_releases.Older.IsEmpty && _releases.LetOlderDecide(Quorum);
+    public bool OlderNodesCanDecide => !_releases.Older.IsEmpty && _releases.LetOlderDecide(Quorum);
 
     /// <summary>
     /// Whether this disk is a voter's or can become one, and the peers have had a chance to report that it is outdated
@@ -190,7 +190,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
             lock (_gate)
             {
                 _nodes = value;
-                _formation.List($"{Listed}");
+                _formation.SetNames($"{Listed}");
                 CheckAnswered();
             }
         }
@@ -198,7 +198,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public NodeSet Listed => NodeSet.Of(_nodes.Keys);
 
-    public void Serve() => _isServing = true;
+    public void MarkServing() => _isServing = true;
 
     /// <summary>Called once a second. Notices a majority, or that a node which objected has stopped.</summary>
     public void Tick()
@@ -213,7 +213,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     /// <summary>Stores a higher feature level, and then uses it.</summary>
     /// <exception cref="IOException">The replica's queue is full, or the replica has stopped.</exception>
-    public async Task EnterAsync(int level)
+    public async Task RaiseLevelAsync(int level)
     {
         await _replica.AmendAsync(batch => batch.Level = level);
         _level = level;
@@ -231,9 +231,9 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public NodeId? Saw(FrameStamp stamp) => Seen.Saw(stamp);
 
-    public void NoteProgram(NodeId peer, PeerProgram? program)
+    public void NoteRelease(NodeId peer, PeerRelease? release)
     {
-        lock (_gate) _releases = _releases.With(peer, program);
+        lock (_gate) _releases = _releases.With(peer, release);
     }
 
     public Hello HelloTo(NodeId peer)
@@ -339,7 +339,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         lock (_gate)
         {
-            if (_met.Counted(peer) is not { Configuration: { } theirs } hello) return null;
+            if (_met.TrustedHello(peer) is not { Configuration: { } theirs } hello) return null;
             if (!theirs.HasMember(peer, hello.DiskId)) return null;
             if (NoVoteReason is not null) return theirs.Find(_options.Node) is null ? null : FrameIdentity.Of(theirs);
             return theirs.Equals(_configuration) ? FrameIdentity.Of(theirs) : null;
@@ -457,7 +457,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
                 VoteLost?.Invoke();
                 break;
             case FormationStep.Refuse refuse:
-                _fatal(new StartException(refuse.Reason) { MayPass = refuse.MayPass });
+                _fatal(new StartException(refuse.Reason) { IsTransient = refuse.IsTransient });
                 break;
         }
     }
@@ -506,7 +506,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
                 // Older releases do not understand such a configuration. Raising the feature level in the same commit
                 // makes them refuse this disk (rule R59).
-                var needsNewerFormat = !isMember || configuration is { IsJoint: true, IsOfOlderProgram: false };
+                var needsNewerFormat = !isMember || configuration is { IsJoint: true, IsLegacyReplacement: false };
                 if (Math.Max(_replica.Store.Level, batch.Level) < DiskLevels.VoterChanges && needsNewerFormat)
                     batch.Level = DiskLevels.VoterChanges;
                 Seen.AddAllTo(batch, configuration);

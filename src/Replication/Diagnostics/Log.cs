@@ -72,8 +72,8 @@ internal static partial class Log
     public static partial void OwnReplyDropped(ILogger log, Exception error);
 
     [LoggerMessage(21, LogLevel.Warning,
-        "{Node} refused a message from another node: {Reason} Nodes never send such a number: check what can reach the"
-        + " peer port, and the clocks of the nodes")]
+        "{Node} rejected a peer message with an out-of-range value: {Reason} Check what can reach the peer port,"
+        + " and the nodes' clocks")]
     public static partial void NumberRefused(ILogger log, NodeId node, string reason);
 
     [LoggerMessage(30, LogLevel.Warning, "{Node} could not erase deleted keys and will retry: {Reason}")]
@@ -129,7 +129,7 @@ internal static partial class Log
     public static partial void NotVerified(ILogger log, NodeId node, string reason);
 
     [LoggerMessage(42, LogLevel.Information,
-        "{Node} uses feature level {Level} from now on; releases that do not know it can no longer read its disk")]
+        "{Node} uses feature level {Level} from now on; releases that lack this level can no longer read its data")]
     public static partial void LevelRaised(ILogger log, NodeId node, int level);
 
     [LoggerMessage(43, LogLevel.Warning, "{Obstacle}")]

@@ -126,7 +126,7 @@ public sealed class NodeStore : INodeStore
         ClearAsync(revisionFloor, null, cancellationToken);
 
     public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
-        _parts.Clearing.BeginAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _parts.Clearing.ReadEpochAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         ClearAsync(0, epoch, cancellationToken);

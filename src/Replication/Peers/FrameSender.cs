@@ -105,7 +105,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
             }
             else
             {
-                Count(_filling.Length - before);
+                Charge(_filling.Length - before);
                 if (_filling.Length - _frameStart > FrameTarget) CloseFrame();
             }
         }
@@ -133,7 +133,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
                 Interlocked.Increment(ref _writes);
                 lock (_gate)
                 {
-                    Count(-_sending.Length - (large?.Length ?? 0));
+                    Charge(-_sending.Length - (large?.Length ?? 0));
                     _spare = large ?? _spare;
                 }
             }
@@ -144,12 +144,12 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
             lock (_gate)
             {
                 _stopped = true;
-                Count(-_counted);
+                Charge(-_counted);
             }
         }
     }
 
-    private void Count(long bytes)
+    private void Charge(long bytes)
     {
         _counted += bytes;
         shared?.Add(bytes);
@@ -167,7 +167,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
             _filling.Clear();
             if (!_large.TryDequeue(out var large)) return null;
             _largeBytes -= large.Length;
-            Seal(large, 0);
+            FinishFrame(large, 0);
             if (_large.Count > 0) _signal.Writer.TryWrite(true);
             return large;
         }
@@ -182,7 +182,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
         frame.Raw(message);
         _large.Enqueue(frame);
         _largeBytes += frame.Length;
-        Count(frame.Length);
+        Charge(frame.Length);
     }
 
     /// <summary>Truncates the buffer to an earlier length, which also discards a frame that was opened there.</summary>
@@ -205,11 +205,11 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
 
     private void CloseFrame()
     {
-        Seal(_filling, _frameStart);
+        FinishFrame(_filling, _frameStart);
         _frameStart = -1;
     }
 
-    private void Seal(ByteWriter frames, int start)
+    private void FinishFrame(ByteWriter frames, int start)
     {
         stamp().Write(frames.Patch(start + _stampAt, FrameStamp.Bytes));
         var payload = frames.Written[(start + Header)..];

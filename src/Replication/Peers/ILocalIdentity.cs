@@ -40,7 +40,7 @@ internal interface ILocalIdentity
     /// Records the feature levels that a peer announced for a stream, even a refused one. Null means that the peer is
     /// down.
     /// </summary>
-    void NoteProgram(NodeId peer, PeerProgram? program)
+    void NoteRelease(NodeId peer, PeerRelease? release)
     {
     }
 

@@ -24,15 +24,15 @@ internal interface IPeerStream : IAsyncDisposable
     /// <summary>The frames that the peer sends.</summary>
     PipeReader Input { get; }
 
-    PeerProgram Program { get; }
+    PeerRelease Release { get; }
 }
 
 /// <summary>The feature levels that a node's release announces when a stream opens (rules R59 and R146).</summary>
 /// <param name="Oldest">The lowest level at which it votes. Releases up to 0.6 vote at every level.</param>
 /// <param name="Latest">The highest level that it knows.</param>
-internal sealed record PeerProgram(int Oldest, int Latest)
+internal sealed record PeerRelease(int Oldest, int Latest)
 {
-    public static readonly PeerProgram This = new(FeatureLevel.Oldest, FeatureLevel.Latest);
+    public static readonly PeerRelease This = new(FeatureLevel.Oldest, FeatureLevel.Latest);
 
     /// <summary>
     /// Whether this node, with its disk at the given feature level, may exchange requests with the peer's release.

@@ -101,7 +101,7 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
     private static (string Reason, bool IsUsual) Explain(Exception e) => e switch
     {
         CodecException => ($"its answer cannot be understood: {e.Message.TrimEnd('.')}", false),
-        OlderProgramException => (e.Message, false),
+        OlderReleaseException => (e.Message, false),
         OperationCanceledException => ("no answer", true),
         HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.TryAgain } } =>
             ("DNS does not answer for its host name", false),
@@ -127,5 +127,5 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
 }
 
 /// <summary>Thrown when a peer's release is too old for this node's feature level (rule R59).</summary>
-internal sealed class OlderProgramException()
+internal sealed class OlderReleaseException()
     : IOException("it runs a release before 0.6, and counts as down until it is upgraded");

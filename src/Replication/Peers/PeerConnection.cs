@@ -62,7 +62,7 @@ internal sealed class PeerConnection(
     {
         try
         {
-            return await MeetAsync(self.HelloTo(peer) with { Invites = invited });
+            return await HandshakeAsync(self.HelloTo(peer) with { Invites = invited });
         }
         catch (Exception)
         {
@@ -114,17 +114,17 @@ internal sealed class PeerConnection(
         Hello? theirs = null;
         try
         {
-            theirs = await MeetAsync(self.HelloTo(peer));
+            theirs = await HandshakeAsync(self.HelloTo(peer));
             return self.IdentityFor(peer);
         }
         finally
         {
             _hasGreeted = theirs is not null;
-            if (theirs is null) self.NoteProgram(peer, null);
+            if (theirs is null) self.NoteRelease(peer, null);
         }
     }
 
-    private async Task<Hello> MeetAsync(Hello mine)
+    private async Task<Hello> HandshakeAsync(Hello mine)
     {
         var theirs = await transport.IntroduceAsync(mine, stop);
         await self.MeetAsync(theirs, isAnswer: true).WaitAsync(stop);
@@ -135,12 +135,12 @@ internal sealed class PeerConnection(
     {
         var sender = new FrameSender(identity, () => self.Stamp);
         await using var stream = await transport.OpenAsync(sender, stop);
-        self.NoteProgram(peer, stream.Program);
+        self.NoteRelease(peer, stream.Release);
 
         // A release that is too old could alter entries that it does not understand, so its replies must not count
         // (rules R59 and R146).
-        if (!stream.Program.Suits(self.Level)) throw new OlderProgramException();
-        _level = stream.Program.Latest;
+        if (!stream.Release.Suits(self.Level)) throw new OlderReleaseException();
+        _level = stream.Release.Latest;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Interlocked.Exchange(ref _stream, ended);
         report.Connected();

@@ -174,8 +174,8 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         return Post(request, waiter, TimeSpan.FromMilliseconds(_timing.Round)) ? level.Task : Task.FromResult(0);
     }
 
-    /// <inheritdoc cref="PeerReports.Announce"/>
-    public void Update(PeerStatus news) => _reports.Announce(news);
+    /// <inheritdoc cref="PeerReports.NoteAnnouncement"/>
+    public void Update(PeerStatus news) => _reports.NoteAnnouncement(news);
 
     /// <summary>Reconnects if necessary, after this node has stored a new voter configuration.</summary>
     public void OnSwitched() => Connection.OnSwitched(_stream?.Identity);
@@ -281,7 +281,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
             Delays.End(sentAt);
             if (reply is not PeerReply.Pong { Status: var status }) return;
             _speed = status.Speed;
-            _reports.Answer(status, news);
+            _reports.NotePong(status, news);
             if (status.HasVote) _policies = new(status.StoredPolicies) { Used = status.UsedPolicies, Ping = ping };
             _clock.Measure(sent, status.UnixTime);
             ClockMeasured?.Invoke();

@@ -22,7 +22,7 @@ internal sealed class PeerReports
     public void BeginStream() => _onThisStream = null;
 
     /// <summary>Records a status that the peer has sent without being asked.</summary>
-    public void Announce(PeerStatus status)
+    public void NoteAnnouncement(PeerStatus status)
     {
         lock (_gate)
         {
@@ -36,7 +36,7 @@ internal sealed class PeerReports
     /// <param name="announcements">
     /// The number of announcements when the ping was sent. They travel on another stream, and may overtake the pong.
     /// </param>
-    public void Answer(PeerStatus status, int announcements)
+    public void NotePong(PeerStatus status, int announcements)
     {
         lock (_gate)
             if (announcements == _announcements)

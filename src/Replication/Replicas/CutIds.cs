@@ -3,22 +3,22 @@ using System.Text;
 namespace OrleansKv.Replication.Replicas;
 
 /// <summary>
-/// Encodes in the id of a cut (a backup's snapshots) which reader, or non-admin caller, asked for it, so that each
-/// replica can limit that reader's snapshots. An administrator's id is a random number below 2^62. A reader's has bit
-/// 62, then a 16-bit hash of its name, then 46 random bits. Releases before 0.9 treat all ids alike.
+/// Encodes in the id of a cut (a backup's snapshots) which non-admin caller asked for it, so that each
+/// replica can limit that caller's snapshots. An administrator's id is a random number below 2^62. A non-admin's has
+/// bit 62, then a 16-bit hash of its name, then 46 random bits. Releases before 0.9 treat all ids alike.
 /// </summary>
 internal static class CutIds
 {
     private const int RandomBits = 46;
-    private const long ReaderFlag = 1L << 62;
+    private const long NonAdminFlag = 1L << 62;
 
-    public static long ForReader(string name, long random)
+    public static long ForNonAdmin(string name, long random)
     {
         long hash = Crc32C.Of(Encoding.UTF8.GetBytes(name)) & ushort.MaxValue;
-        return ReaderFlag | (hash << RandomBits) | (random & ((1L << RandomBits) - 1));
+        return NonAdminFlag | (hash << RandomBits) | (random & ((1L << RandomBits) - 1));
     }
 
-    public static bool IsOfReader(long id) => id >= ReaderFlag;
+    public static bool IsNonAdmin(long id) => id >= NonAdminFlag;
 
-    public static bool AreOfSameReader(long first, long second) => first >> RandomBits == second >> RandomBits;
+    public static bool HaveSameCaller(long first, long second) => first >> RandomBits == second >> RandomBits;
 }

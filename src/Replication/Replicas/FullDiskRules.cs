@@ -17,7 +17,7 @@ internal static class FullDiskRules
     {
         // Only accepts store values. The keys on which the cluster itself depends are exempt: they are few and small,
         // and evicting a node needs them.
-        if (work.Request is not Request.Accept { Entry: var entry, Key.IsVital: false }) return null;
+        if (work.Request is not Request.Accept { Entry: var entry, Key.IsClusterMetadata: false }) return null;
 
         // While no majority has room, proposers refuse new values themselves. An accept from a proposer then finishes
         // an earlier write, which would otherwise block the reads of its key.

@@ -188,10 +188,10 @@ public sealed class Replica : IDisposable
     public Task AmendAsync(Action<StoreBatch> amend)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Settle), amend))) Settle(QueueFull);
+        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Complete), amend))) Complete(QueueFull);
         return done.Task;
 
-        void Settle(Reply reply)
+        void Complete(Reply reply)
         {
             if (reply is Reply.Unreachable lost) done.TrySetException(new IOException(lost.Reason));
             else done.TrySetResult();
@@ -201,9 +201,9 @@ public sealed class Replica : IDisposable
     /// <summary>Pauses the writer after its next commit. Exactly one of the two functions is called.</summary>
     internal void Hold(Action<CommitHold> began, Action<string> refused)
     {
-        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Settle), _ => { }))) Settle(QueueFull);
+        if (!_queue.TryAdd(new(null, 0, new ReplyCallback(Complete), _ => { }))) Complete(QueueFull);
 
-        void Settle(Reply reply)
+        void Complete(Reply reply)
         {
             if (reply is Reply.Unreachable lost) refused(lost.Reason);
             else _holds.Enqueue(new(this, _queue, began));
@@ -275,7 +275,7 @@ public sealed class Replica : IDisposable
     }
 
     /// <summary>Handles a request from catch-up, and returns the reply as a task.</summary>
-    internal Task<Reply> HandleAsync(Request request, long configuration)
+    internal Task<Reply> HandleCopyAsync(Request request, long configuration)
     {
         var done = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
         Handle(request, configuration, new ReplyCallback(reply => done.TrySetResult(reply)), isCopy: true);

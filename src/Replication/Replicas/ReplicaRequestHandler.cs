@@ -59,13 +59,13 @@ internal static class ReplicaRequestHandler
                 reply(new PeerReply.Recalled(replica.DroppedIds.Recall(m.Query)));
                 break;
             case PeerRequest.Changes m:
-                reply(Page(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
+                reply(ReadInConfiguration(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
                 break;
             case PeerRequest.Entries m:
-                reply(Page(replica, m, store => HandoverScan.Entries(store, m.Keys)));
+                reply(ReadInConfiguration(replica, m, store => HandoverScan.Entries(store, m.Keys)));
                 break;
             case PeerRequest.Highest m:
-                reply(Page(replica, m, HandoverScan.Highest));
+                reply(ReadInConfiguration(replica, m, HandoverScan.Highest));
                 break;
             case PeerRequest.HandOver m:
                 Sealed(replica, m, m.Seal, store => HandoverScan.Page(store, m), reply);
@@ -74,22 +74,22 @@ internal static class ReplicaRequestHandler
                 Sealed(replica, m, seal, store => HandoverScan.Heads(store, m), reply);
                 break;
             case PeerRequest.Heads m:
-                reply(Page(replica, m, store => HandoverScan.Heads(store, m)));
+                reply(ReadInConfiguration(replica, m, store => HandoverScan.Heads(store, m)));
                 break;
             case PeerRequest.Copy m:
-                reply(Page(replica, m, store => HandoverScan.Copy(store, m)));
+                reply(ReadInConfiguration(replica, m, store => HandoverScan.Copy(store, m)));
                 break;
             case PeerRequest.Scan m:
-                reply(Page(replica, m, store => new PeerReply.Scan(Scan(store, m))));
+                reply(ReadInConfiguration(replica, m, store => new PeerReply.Scan(Scan(store, m))));
                 break;
             case PeerRequest.Rows m:
-                reply(Page(replica, m, store => Rows(store, replica.Runs, m)));
+                reply(ReadInConfiguration(replica, m, store => Rows(store, replica.Runs, m)));
                 break;
             case PeerRequest.Ballots m:
-                reply(Page(replica, m, store => ReplicaScan.Ballots(store, m.Keys)));
+                reply(ReadInConfiguration(replica, m, store => ReplicaScan.Ballots(store, m.Keys)));
                 break;
             case PeerRequest.Page { Snapshot: 0 } m:
-                reply(Page(replica, m, store => Current(store, replica.Runs, m)));
+                reply(ReadInConfiguration(replica, m, store => Current(store, replica.Runs, m)));
                 break;
             case PeerRequest.Page m:
                 reply(replica.Snapshots.Read(m));
@@ -98,21 +98,22 @@ internal static class ReplicaRequestHandler
                 reply(replica.Snapshots.Read(m));
                 break;
             case PeerRequest.Count m:
-                reply(Page(replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m)));
+                reply(ReadInConfiguration(
+                    replica, m, store => ReplicaScan.Count(keys => Rows(store, replica.Runs, keys), m)));
                 break;
             case PeerRequest.Census m:
-                reply(Page(replica, m, store => ReplicaScan.Census(store, replica.Runs, m.Keys.Span)));
+                reply(ReadInConfiguration(replica, m, store => ReplicaScan.Census(store, replica.Runs, m.Keys.Span)));
                 break;
             case PeerRequest.Release m:
                 replica.Snapshots.Release(m.Id);
                 reply(new PeerReply.Snapshot(null));
                 break;
             case PeerRequest.Digest m:
-                reply(Page(
+                reply(ReadInConfiguration(
                     replica, m, store => new PeerReply.Digest(store.State.Epoch, store.Digest(m.After, m.UpTo))));
                 break;
             case PeerRequest.Copies m:
-                reply(Page(replica, m, store => Copies(store, m.Keys)));
+                reply(ReadInConfiguration(replica, m, store => Copies(store, m.Keys)));
                 break;
             default:
                 throw new InvalidOperationException($"{request.GetType().Name} is not a request to a replica.");
@@ -149,7 +150,7 @@ internal static class ReplicaRequestHandler
 
         void Read()
         {
-            var page = Page(replica, m, read);
+            var page = ReadInConfiguration(replica, m, read);
             var epoch = replica.Store.State.Epoch; // last: rows may be missing because of a clear that came meanwhile
             reply(epoch > seal.Epoch ? PeerReply.From(new Reply.StaleEpoch(epoch)) : page);
         }
@@ -200,7 +201,8 @@ internal static class ReplicaRequestHandler
         }
     }
 
-    private static PeerReply Page(Replica replica, PeerRequest request, Func<IAcceptorStore, PeerReply> read)
+    private static PeerReply ReadInConfiguration(
+        Replica replica, PeerRequest request, Func<IAcceptorStore, PeerReply> read)
     {
         var page = replica.TryRead(read) ?? new PeerReply.Unreachable("The replica has stopped.");
 

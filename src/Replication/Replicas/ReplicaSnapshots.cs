@@ -12,10 +12,10 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     internal const int MaxKept = 16;
 
     /// <summary>The most snapshots for all non-admin callers together. The rest are reserved for admins.</summary>
-    internal const int MaxOfReaders = 12;
+    internal const int MaxNonAdmin = 12;
 
     /// <summary>The most snapshots for one non-admin token, which leaves room for other tokens.</summary>
-    internal const int MaxOfOneReader = 4;
+    internal const int MaxPerCaller = 4;
 
     /// <summary>
     /// Seconds that an unused snapshot is kept: longer than a client waits for a page before it asks another node.
@@ -106,11 +106,11 @@ internal sealed class ReplicaSnapshots(Replica replica) : IDisposable
     {
         if (_kept.ContainsKey(id)) return $"{replica.Node} has already taken this snapshot.";
         if (_kept.Count >= MaxKept) return $"{replica.Node} already keeps snapshots for {MaxKept} backups.";
-        if (!CutIds.IsOfReader(id)) return null;
-        if (_kept.Keys.Count(other => CutIds.AreOfSameReader(id, other)) >= MaxOfOneReader)
-            return $"{replica.Node} already keeps {MaxOfOneReader} snapshots for this token.";
-        return _kept.Keys.Count(CutIds.IsOfReader) >= MaxOfReaders
-            ? $"{replica.Node} already keeps {MaxOfReaders} snapshots for tokens without the role 'admin'."
+        if (!CutIds.IsNonAdmin(id)) return null;
+        if (_kept.Keys.Count(other => CutIds.HaveSameCaller(id, other)) >= MaxPerCaller)
+            return $"{replica.Node} already keeps {MaxPerCaller} snapshots for this token.";
+        return _kept.Keys.Count(CutIds.IsNonAdmin) >= MaxNonAdmin
+            ? $"{replica.Node} already keeps {MaxNonAdmin} snapshots for tokens without the role 'admin'."
             : null;
     }
 

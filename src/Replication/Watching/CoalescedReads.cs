@@ -13,10 +13,10 @@ namespace OrleansKv.Replication.Watching;
 /// watchers share it unless they need a later one. Results go into a FIFO cache, so fifty watchers cost one read. A
 /// key's reads are linearizable and do not overlap, so their revisions never decrease.
 /// </summary>
-/// <param name="settle">Reads one key.</param>
+/// <param name="readKey">Reads one key.</param>
 /// <param name="lastChange">The change number that the replica assigned last.</param>
 internal sealed class CoalescedReads(
-    Func<Key, CancellationToken, Task<Entry?>> settle, Func<long> lastChange, CancellationToken stop)
+    Func<Key, CancellationToken, Task<Entry?>> readKey, Func<long> lastChange, CancellationToken stop)
     : IDisposable
 {
     /// <summary>The most cached results. A watcher that is further behind reads again.</summary>
@@ -29,8 +29,8 @@ internal sealed class CoalescedReads(
 
     private readonly SemaphoreSlim _free = new(Parallel);
     private readonly Lock _gate = new();
-    private readonly Dictionary<Key, Slot> _slots = [];
-    private readonly Queue<(Key Key, Slot Slot)> _kept = new();
+    private readonly Dictionary<Key, SharedRead> _reads = [];
+    private readonly Queue<(Key Key, SharedRead Read)> _kept = new();
     private long _keptBytes;
     private long _ticket;
 
@@ -51,34 +51,34 @@ internal sealed class CoalescedReads(
     {
         while (true)
         {
-            var slot = SlotOf(key, change, ticket);
-            var entry = await slot.Read.WaitAsync(cancellation);
+            var shared = ReadOf(key, change, ticket);
+            var entry = await shared.Read.WaitAsync(cancellation);
 
             // A read that started too early may miss the change, or return an older entry than the client has seen.
-            if (slot.StartedAt >= change && slot.Ticket > ticket) return entry;
+            if (shared.StartedAt >= change && shared.Ticket > ticket) return entry;
         }
     }
 
     /// <summary>Starts a read whose result will be needed soon.</summary>
-    public void Prefetch(Key key, long change, long ticket) => SlotOf(key, change, ticket);
+    public void Prefetch(Key key, long change, long ticket) => ReadOf(key, change, ticket);
 
     public void Dispose() => _free.Dispose();
 
-    private Slot SlotOf(Key key, long change, long ticket)
+    private SharedRead ReadOf(Key key, long change, long ticket)
     {
         lock (_gate)
         {
-            if (_slots.TryGetValue(key, out var slot)
-                && (!slot.IsDone || (slot.StartedAt >= change && slot.Ticket > ticket)))
-                return slot;
-            slot = new(lastChange(), ++_ticket);
-            _slots[key] = slot;
-            slot.Read = ReadAsync(key, slot);
-            return slot;
+            if (_reads.TryGetValue(key, out var shared)
+                && (!shared.IsDone || (shared.StartedAt >= change && shared.Ticket > ticket)))
+                return shared;
+            shared = new(lastChange(), ++_ticket);
+            _reads[key] = shared;
+            shared.Read = ReadAsync(key, shared);
+            return shared;
         }
     }
 
-    private async Task<Entry?> ReadAsync(Key key, Slot slot)
+    private async Task<Entry?> ReadAsync(Key key, SharedRead shared)
     {
         await Task.Yield(); // leaves the lock
         try
@@ -86,8 +86,8 @@ internal sealed class CoalescedReads(
             await _free.WaitAsync(stop);
             try
             {
-                var entry = await settle(key, stop);
-                Keep(key, slot, entry?.Bytes ?? 0);
+                var entry = await readKey(key, stop);
+                Keep(key, shared, entry?.Bytes ?? 0);
                 return entry;
             }
             finally
@@ -97,37 +97,37 @@ internal sealed class CoalescedReads(
         }
         catch
         {
-            Forget(key, slot);
+            Forget(key, shared);
             throw;
         }
     }
 
-    private void Keep(Key key, Slot slot, long bytes)
+    private void Keep(Key key, SharedRead shared, long bytes)
     {
         lock (_gate)
         {
-            slot.IsDone = true;
-            slot.Bytes = bytes;
-            _kept.Enqueue((key, slot));
+            shared.IsDone = true;
+            shared.Bytes = bytes;
+            _kept.Enqueue((key, shared));
             _keptBytes += bytes;
             while (_kept.Count > MaxKept || _keptBytes > MaxKeptBytes * MemoryLimit.Share)
             {
                 var (oldKey, old) = _kept.Dequeue();
                 _keptBytes -= old.Bytes;
-                if (_slots.GetValueOrDefault(oldKey) == old) _slots.Remove(oldKey);
+                if (_reads.GetValueOrDefault(oldKey) == old) _reads.Remove(oldKey);
             }
         }
     }
 
-    private void Forget(Key key, Slot slot)
+    private void Forget(Key key, SharedRead shared)
     {
         lock (_gate)
         {
-            if (_slots.GetValueOrDefault(key) == slot) _slots.Remove(key);
+            if (_reads.GetValueOrDefault(key) == shared) _reads.Remove(key);
         }
     }
 
-    private sealed class Slot(long startedAt, long ticket)
+    private sealed class SharedRead(long startedAt, long ticket)
     {
         public long StartedAt { get; } = startedAt;
 
@@ -179,7 +179,7 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     /// Waits until a majority has accepted the ballot of a peer's row or a higher one, or the peer has dropped the row.
     /// No read that begins afterward returns an older entry (rule R142).
     /// </summary>
-    public async Task SettleAsync(IReplicaLink peer, ChangedKey changed, CancellationToken cancellation)
+    public async Task WaitForMajorityAsync(IReplicaLink peer, ChangedKey changed, CancellationToken cancellation)
     {
         while (true)
         {

@@ -69,13 +69,13 @@ internal sealed class PeerFeeds(
     /// A read ticket of <see cref="CoalescedReads"/>. Reads after it show this change or a newer one, unless the change
     /// can no longer be chosen.
     /// </returns>
-    public Task<long> SettleAsync(PeerPage page, ChangedKey changed)
+    public Task<long> WaitForTicketAsync(PeerPage page, ChangedKey changed)
     {
-        return page.Settled.GetOrAdd(changed.Change, _ => RunAsync());
+        return page.Tickets.GetOrAdd(changed.Change, _ => RunAsync());
 
         async Task<long> RunAsync()
         {
-            await settling.SettleAsync(page.Peer, changed, stop);
+            await settling.WaitForMajorityAsync(page.Peer, changed, stop);
             return reads.Ticket;
         }
     }
@@ -100,6 +100,6 @@ internal sealed record PeerPage(
 {
     public long End => Changes[^1].Change;
 
-    /// <summary>The results of <see cref="PeerFeeds.SettleAsync"/>, by change number.</summary>
-    public ConcurrentDictionary<long, Task<long>> Settled { get; } = new();
+    /// <summary>The results of <see cref="PeerFeeds.WaitForTicketAsync"/>, by change number.</summary>
+    public ConcurrentDictionary<long, Task<long>> Tickets { get; } = new();
 }

@@ -26,7 +26,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
             var since = Math.Max(cursor.Token.Positions[peer.Node], newest);
             if (await context.Peers.ReadAsync(peer, since, cursor.Token.ConfigurationEpoch) is not { } page) continue;
             foreach (var chunk in WantedIn(page).Chunk(FeedFollower.ReadAhead))
-                await SettleAsync(page, chunk, cancellation);
+                await WaitForTicketAsync(page, chunk, cancellation);
             cursor.Advance(peer, page.End);
         }
     }
@@ -77,7 +77,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
         var wanted = WantedIn(page).Take(FeedFollower.MaxReadAhead).ToArray();
         foreach (var chunk in wanted.Chunk(FeedFollower.ReadAhead))
         {
-            var ticket = await SettleAsync(page, chunk, cancellation);
+            var ticket = await WaitForTicketAsync(page, chunk, cancellation);
             foreach (var changed in chunk) context.Reads.Prefetch(changed.Key, 0, ticket);
             foreach (var (change, key, _, _) in chunk)
             {
@@ -101,9 +101,9 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
         && cursor.Interest.Covers(changed.Key));
 
     /// <returns>The read ticket after which reads of these keys reflect the changes.</returns>
-    private async Task<long> SettleAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)
+    private async Task<long> WaitForTicketAsync(PeerPage page, ChangedKey[] changes, CancellationToken cancellation)
     {
-        var settling = Task.WhenAll(changes.Select(changed => context.Peers.SettleAsync(page, changed)));
-        return Math.Max(cursor.StaleUpTo, (await settling.WaitAsync(cancellation)).Max());
+        var tickets = Task.WhenAll(changes.Select(changed => context.Peers.WaitForTicketAsync(page, changed)));
+        return Math.Max(cursor.StaleUpTo, (await tickets.WaitAsync(cancellation)).Max());
     }
 }

@@ -129,7 +129,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         if (query.Token is null) return new WatchOpening.Opened(EnumerateAsync(query, null, null));
         if (WatchToken.Decode(query.Token) is not { } token)
             return new WatchOpening.Gone(
-                "The watch token cannot be read: it is damaged, or was not issued by this program.");
+                "The watch token cannot be read: it is damaged, or was not issued by OrleansKv.");
         return token.Cluster == configuration.ClusterId
             ? new WatchOpening.Opened(EnumerateAsync(query, token, WhyNotFrom(token, configuration)))
             : new WatchOpening.Gone("The watch token belongs to another cluster.");

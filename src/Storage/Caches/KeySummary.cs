@@ -26,7 +26,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     /// <summary>
     /// Commits must write this many times the file's size before it is saved again, to bound the overhead.
     /// </summary>
-    private const int LargestShare = 8;
+    private const int SaveRatio = 8;
 
     /// <summary>
     /// The limit on bytes read at startup to update a stale summary file. Beyond that, rows are counted in the
@@ -47,7 +47,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     {
         // Count erased rows too, or a crash would leave them in the Bloom filter permanently.
         _unsaved += commit.Survivors is null ? Math.Max(bytes, commit.After.Count * SmallestRow) : MaxUnsaved;
-        if (_unsaved < Math.Max(Interval, LargestShare * _fileBytes) || !_saving.IsCompleted) return;
+        if (_unsaved < Math.Max(Interval, SaveRatio * _fileBytes) || !_saving.IsCompleted) return;
         if (commit.State.Totals is null || Encode(commit.State, keys) is not { } file) return;
         _unsaved = 0;
         _fileBytes = file.Length;
@@ -57,7 +57,7 @@ internal sealed class KeySummary(string folder, Guid disk)
 
     /// <summary>Waits for a background save of the summary file to finish.</summary>
 #pragma warning disable RS0030 // the folder must not be unlocked before, and closing a store blocks anyway
-    public void Settle() => _saving.Wait();
+    public void WaitForSave() => _saving.Wait();
 #pragma warning restore RS0030
 
     /// <summary>

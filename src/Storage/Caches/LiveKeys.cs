@@ -130,7 +130,7 @@ internal sealed class LiveKeys(bool isComplete)
     {
         lock (_lock)
         {
-            _totals.Enter(ReplicaState.Initial);
+            _totals.Advance(ReplicaState.Initial);
             Tally(row, +1);
         }
     }
@@ -193,7 +193,7 @@ internal sealed class LiveKeys(bool isComplete)
         lock (_lock)
         {
             if (IsComplete) return false;
-            _totals.Enter(store.State);
+            _totals.Advance(store.State);
             _isReading = true;
         }
         var page = store.Changes(_counted, Page);
@@ -234,7 +234,7 @@ internal sealed class LiveKeys(bool isComplete)
     /// </summary>
     private void AddWhileCounting(PreparedCommit commit)
     {
-        _totals.Enter(commit.State.State);
+        _totals.Advance(commit.State.State);
         foreach (var old in commit.Before.Values.OfType<StoredRow>())
             if (old.Change <= _counted) Tally(old, -1);
             else if (_isReading) _replaced.Add(old.Change);

@@ -22,7 +22,7 @@ namespace OrleansKv.Storage;
 /// <param name="fingerprints">The most ballots to remember.</param>
 internal sealed class RowCache(long capacity, int fingerprints)
 {
-    private const int LargestShare = 8; // no row takes more than this part of the capacity
+    private const int MaxRowDivisor = 8; // no row takes more than this part of the capacity
     private const int ProbationShare = 4; // part of the capacity, in addition to it
     private const int ProbationRowBytes = 2048;
 
@@ -180,7 +180,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
             cached.Row = row;
             cached.Bytes = bytes;
             cached.IsReferenced = true;
-            if (bytes > capacity / LargestShare) Remove(cached);
+            if (bytes > capacity / MaxRowDivisor) Remove(cached);
             while (_bytes > capacity) Evict();
         }
     }
@@ -207,7 +207,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
 
     private void Admit(Cached read)
     {
-        if (read.Bytes > capacity / LargestShare) return;
+        if (read.Bytes > capacity / MaxRowDivisor) return;
         if (!_ghosts.TryRemove(read.Key))
         {
             _ghosts.Add(read.Key);

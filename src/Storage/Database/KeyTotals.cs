@@ -37,7 +37,7 @@ internal record struct KeyTotals(
     public readonly KeyTotals After(PreparedCommit commit)
     {
         var totals = this;
-        totals.Enter(commit.State.State);
+        totals.Advance(commit.State.State);
         if (commit.Survivors is { } survivors)
         {
             totals.Count = 0;
@@ -56,7 +56,7 @@ internal record struct KeyTotals(
     /// <summary>
     /// Updates the totals for a new replica state. After a clear, all ordinary values count as cleared.
     /// </summary>
-    public void Enter(ReplicaState state)
+    public void Advance(ReplicaState state)
     {
         if (state.Epoch > Epoch)
         {

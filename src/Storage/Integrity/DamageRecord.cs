@@ -18,7 +18,7 @@ internal sealed class DamageRecord(string folder, SyncMark mark)
         if (Interlocked.CompareExchange(ref _first, damage.Message, null) is not null) return damage;
         try
         {
-            mark.Lose(damage.Message);
+            mark.RecordLoss(damage.Message);
             return damage;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)

@@ -9,7 +9,7 @@ namespace OrleansKv.Storage;
 internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : IDisposable
 {
     /// <summary>Attempts before a file counts as missing, since RocksDB may be replacing it just then.</summary>
-    private const int Looks = 3;
+    private const int Attempts = 3;
 
     /// <summary>A file that RocksDB never replaces, which distinguishes the database from a copy.</summary>
     private readonly SafeFileHandle _anchor =
@@ -23,15 +23,16 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
     {
-        if (FileIdentity.HasLeft(_anchor, _anchorPath)) throw StoreErrors.Moved(folder.Path);
+        if (FileIdentity.IsGoneFromPath(_anchor, _anchorPath)) throw StoreErrors.Moved(folder.Path);
     }
 
     /// <exception cref="StoreException">The folder, or a file that cannot be written again, is gone.</exception>
     public void ThrowIfIncomplete()
     {
         ThrowIfMoved();
-        if (!AtAnyLook(HasManifest)) throw StoreErrors.FilesMissing(folder.Path, "store/CURRENT or store/MANIFEST-*");
-        if (!AtAnyLook(HasData)) throw StoreErrors.FilesMissing(folder.Path, "A file store/*.sst or store/*.blob");
+        if (!InAnyAttempt(HasManifest))
+            throw StoreErrors.FilesMissing(folder.Path, "store/CURRENT or store/MANIFEST-*");
+        if (!InAnyAttempt(HasData)) throw StoreErrors.FilesMissing(folder.Path, "A file store/*.sst or store/*.blob");
     }
 
     public void Dispose() => _anchor.Dispose();
@@ -39,9 +40,9 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     private static string PathOf(StoreFolder folder, string name) =>
         Path.Combine(StoreFolder.DatabaseIn(folder.Path), name);
 
-    private static bool AtAnyLook(Func<bool> isPresent)
+    private static bool InAnyAttempt(Func<bool> isPresent)
     {
-        for (var look = 0; look < Looks; look++)
+        for (var attempt = 0; attempt < Attempts; attempt++)
             try
             {
                 if (isPresent()) return true;

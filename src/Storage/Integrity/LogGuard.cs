@@ -38,7 +38,7 @@ internal sealed class LogGuard : IDisposable
     {
         lock (_gate)
         {
-            if (!_log.HasLeft) return; // then its folder is in place too
+            if (!_log.IsGoneFromPath) return; // then its folder is in place too
             _throwIfMoved();
             try
             {
@@ -145,8 +145,8 @@ internal sealed class LogGuard : IDisposable
         if (!_log.IsIntact) return false;
 
         // In this order: RocksDB deletes a log only after it has begun the next one.
-        var hasLeft = _log.HasLeft;
-        if (_database.FindCurrentLog() == _log.Path) return !hasLeft;
+        var isGone = _log.IsGoneFromPath;
+        if (_database.FindCurrentLog() == _log.Path) return !isGone;
         return TrySwitchTo(OpenCurrent(path => path == _log.Path ? null : LogTail.OpenAtStart(path)));
     }
 

@@ -31,7 +31,7 @@ internal sealed class LogTail : IDisposable
         _file = file;
         _pathBytes = Encoding.UTF8.GetBytes(path + '\0');
         var identity = FileIdentity.Of(_pathBytes);
-        _identity = FileIdentity.HasLeft(file, path) ? null : identity;
+        _identity = FileIdentity.IsGoneFromPath(file, path) ? null : identity;
         _start = End = end;
         _tail = tail;
     }
@@ -42,8 +42,8 @@ internal sealed class LogTail : IDisposable
     public long End { get; private set; }
 
     /// <summary>Whether the file was deleted, renamed or replaced.</summary>
-    public bool HasLeft =>
-        (_identity is null || FileIdentity.Of(_pathBytes) != _identity) && FileIdentity.HasLeft(_file, Path);
+    public bool IsGoneFromPath =>
+        (_identity is null || FileIdentity.Of(_pathBytes) != _identity) && FileIdentity.IsGoneFromPath(_file, Path);
 
     /// <summary>Whether the last bytes of the last known record are unchanged.</summary>
     public bool IsIntact => ReadTail(_file, End) == _tail;

@@ -88,8 +88,8 @@ public sealed class StoreScrub : IDisposable
             while (read < StepBytes)
             {
                 var before = read;
-                if (_registerWalk.MoveNext()) read += TakeRegister();
-                if (_changeWalk.MoveNext()) read += TakeChange();
+                if (_registerWalk.MoveNext()) read += VerifyRegister();
+                if (_changeWalk.MoveNext()) read += VerifyChange();
                 if (read == before) break;
             }
             if (read > 0) return true;
@@ -124,7 +124,7 @@ public sealed class StoreScrub : IDisposable
         }
     }
 
-    private long TakeRegister()
+    private long VerifyRegister()
     {
         var key = _registerWalk.Row.Key;
         var value = _registerWalk.Row.Value;
@@ -135,7 +135,7 @@ public sealed class StoreScrub : IDisposable
         return key.Length + (value.Length < _options.BlobBytes ? value.Length : Math.Max(value.Length, MinBlobRead));
     }
 
-    private long TakeChange()
+    private long VerifyChange()
     {
         var key = _changeWalk.Row.Key;
         var value = _changeWalk.Row.Value;

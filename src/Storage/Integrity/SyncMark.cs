@@ -77,7 +77,7 @@ internal sealed class SyncMark : IDisposable
     /// failure can leave both behind the log.
     /// </summary>
     /// <inheritdoc cref="Peek" path="/exception"/>
-    public static bool RestsAt(string folder, Guid disk, long commits)
+    public static bool ShowsCleanStopAt(string folder, Guid disk, long commits)
     {
         using var file = File.OpenHandle(Path.Combine(folder, FileName), share: FileShare.ReadWrite);
         return ReadSlot(file, 0, disk)?.Commits == commits && ReadSlot(file, SlotDistance, disk)?.Commits == commits;
@@ -97,7 +97,7 @@ internal sealed class SyncMark : IDisposable
     }
 
     /// <summary>Whether this open file is still the mark in the folder.</summary>
-    public bool IsIn(string folder) => !FileIdentity.HasLeft(_file, Path.Combine(folder, FileName));
+    public bool IsIn(string folder) => !FileIdentity.IsGoneFromPath(_file, Path.Combine(folder, FileName));
 
     public void Sync() => RandomAccess.FlushToDisk(_file);
 
@@ -111,7 +111,7 @@ internal sealed class SyncMark : IDisposable
 
     /// <summary>Records damage. Any thread. When the method returns, the record is synced.</summary>
     /// <exception cref="IOException">It could not be recorded.</exception>
-    public void Lose(string reason)
+    public void RecordLoss(string reason)
     {
         Span<byte> slot = stackalloc byte[LossBytes];
         slot.Clear();

@@ -17,7 +17,7 @@ public sealed class LockedStore : IDisposable
     private LockedStore(StoreFolder folder, StoreOptions options)
     {
         _folder = folder;
-        _options = options.On(folder.MeasureUse().DiskBytes);
+        _options = options.ScaledTo(folder.MeasureUse().DiskBytes);
         Inspect();
     }
 
@@ -109,7 +109,7 @@ public sealed class LockedStore : IDisposable
             IsUnused = _isDatabase && state is { Configuration: null, Loss: null }
                 && state.LastChange == (state.Origin?.Rows ?? 0)
                 // A store whose first log is damaged looks new. Only the mark shows that it had commits.
-                && StoreOpening.LossBeside(_folder.Path, _meta) is null,
+                && StoreOpening.LossShownByMark(_folder.Path, _meta) is null,
         };
     }
 

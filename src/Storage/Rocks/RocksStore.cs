@@ -235,7 +235,7 @@ public sealed class RocksStore : IAcceptorStore
             Publish(prepared);
             var bytes = prepared.Bytes;
             _reserve.Wrote(bytes);
-            _reclaimer.Count(bytes, prepared.SupersededBytes);
+            _reclaimer.NoteCommit(bytes, prepared.SupersededBytes);
             if (Room == DiskRoom.Ample) _summary.Committed(prepared, bytes, _keys);
             if (batch.Survivors is not null) _reclaimer.Swept();
         }
@@ -253,7 +253,7 @@ public sealed class RocksStore : IAcceptorStore
     /// A store of mostly large records also loads its ballots. Otherwise a whole record would be read and decompressed
     /// just to confirm a get.
     /// </remarks>
-    public bool CountKeys() => Census.Failure is { } failure
+    public bool WarmUpStep() => Census.Failure is { } failure
         ? throw failure
         : _keys.CountPage(this) || (!IsMostlySorted && _cache.LoadBallots(State.Epoch, Changes));
 
@@ -437,7 +437,7 @@ public sealed class RocksStore : IAcceptorStore
     {
         if (_isDisposed) return;
         _isDisposed = true;
-        _summary.Settle();
+        _summary.WaitForSave();
         // After a failure the statistics may not match the disk, and the next start would trust them.
         var isIntact = !_isBroken && Loss is null;
         if (isIntact && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);

@@ -42,7 +42,8 @@ internal static class StoreOpening
 
         // A clean stop leaves an empty log, so a missing log is harmless only if the sync mark proves a clean stop.
         if (hasNoLog
-            && (MarkOf(folder, found) is null || !SyncMark.RestsAt(folder, found.Identity.DiskId, found.State.Commits)))
+            && (MarkOf(folder, found) is null
+                || !SyncMark.ShowsCleanStopAt(folder, found.Identity.DiskId, found.State.Commits)))
             throw StoreErrors.Damaged(folder, "its write-ahead logs, store/*.log, are missing");
         return found;
     }
@@ -64,7 +65,7 @@ internal static class StoreOpening
             // The logs may hold commits after a gap, which a recovery needs. Replaying them would hide the gap from the
             // sync mark, so first record that the disk must never vote again.
             using var mark = SyncMark.Open(folder, found.Identity.DiskId);
-            if (mark.Loss is null) mark.Lose(loss);
+            if (mark.Loss is null) mark.RecordLoss(loss);
             return tolerant;
         }
         catch (Exception e) when (e is (IOException and not StoreException) or UnauthorizedAccessException)
@@ -197,7 +198,7 @@ internal static class StoreOpening
     }
 
     /// <summary>The data loss that the sync mark records or reveals; null if there is none. Read-only.</summary>
-    public static string? LossBeside(string folder, StoredMeta meta)
+    public static string? LossShownByMark(string folder, StoredMeta meta)
     {
         try
         {

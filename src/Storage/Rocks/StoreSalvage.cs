@@ -102,7 +102,7 @@ public sealed class StoreSalvage : IDisposable
         _unreadable.Clear();
         foreach (var key in Keys())
         {
-            if (Read(key) is not { } entry || key.IsVital) continue;
+            if (Read(key) is not { } entry || key.IsClusterMetadata) continue;
             HighestRevision = Math.Max(HighestRevision, entry.HighestRevision);
             if (entry.Epoch != ClearEpochs.Of(key, epoch)) continue;
             if (Resolved(key, entry) is { IsVacant: false } value) yield return new(key, value);
@@ -136,7 +136,7 @@ public sealed class StoreSalvage : IDisposable
             meta = TryLoad(database, out loss);
             if (meta is not null)
             {
-                loss = StoreErrors.FindingOfStored(meta.State.Loss ?? StoreOpening.LossBeside(_folder, meta));
+                loss = StoreErrors.FindingOfStored(meta.State.Loss ?? StoreOpening.LossShownByMark(_folder, meta));
                 if (loss is null) return database;
             }
         }

@@ -117,13 +117,13 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
             var now = use();
             _reserve = options.ReserveOn(now.DiskBytes);
             // A running compaction had room when it began, so the ballast file need not be released for it.
-            var usable = now.IsCompacting ? now.FreeBytes : Unclaimed(now);
-            if (ballast?.Adjust(usable, surplus: Unclaimed(now) - _reserve) == true) now = use();
+            var usable = now.IsCompacting ? now.FreeBytes : FreeAfterCompaction(now);
+            if (ballast?.Adjust(usable, surplus: FreeAfterCompaction(now) - _reserve) == true) now = use();
             var free = now.FreeBytes;
-            var unclaimed = Unclaimed(now);
+            var remaining = FreeAfterCompaction(now);
             _roomOnDisk = IsBelow(free, 2, DiskRoom.Exhausted) ? DiskRoom.Exhausted
-                : IsBelow(unclaimed, 6, DiskRoom.Full) ? DiskRoom.Full
-                : IsBelow(unclaimed, 8, DiskRoom.Low) ? DiskRoom.Low
+                : IsBelow(remaining, 6, DiskRoom.Full) ? DiskRoom.Full
+                : IsBelow(remaining, 8, DiskRoom.Low) ? DiskRoom.Low
                 : DiskRoom.Ample;
             var left = free;
             if (options.QuotaBytes is { } quota)
@@ -172,7 +172,7 @@ internal sealed class DiskReserve(StoreOptions options, Func<DiskUse> use, Balla
     /// Values are refused once only three quarters of the reserve are free. The compaction and four memtables must
     /// still fit at that point.
     /// </remarks>
-    private long Unclaimed(DiskUse now) => now.MergeBytes == 0
+    private long FreeAfterCompaction(DiskUse now) => now.MergeBytes == 0
         ? now.FreeBytes
         : now.FreeBytes - Math.Max(0, now.MergeBytes + (4 * options.MemtableBytes) - (_reserve * 3 / 4));
 }

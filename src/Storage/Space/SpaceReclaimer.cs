@@ -69,7 +69,7 @@ internal sealed class SpaceReclaimer : IDisposable
     /// <summary>Updates the estimates of live and superseded bytes after a commit.</summary>
     /// <param name="written">Bytes of the records of a commit.</param>
     /// <param name="superseded">Bytes of the records that it replaced or erased.</param>
-    public void Count(long written, long superseded)
+    public void NoteCommit(long written, long superseded)
     {
         Interlocked.Add(ref _live, written - superseded);
         Interlocked.Add(ref _shrunkMeanwhile, superseded - written);

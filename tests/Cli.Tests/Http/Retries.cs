@@ -57,7 +57,7 @@ public class Retries
     }
 
     [Fact]
-    public async Task After_a_lost_answer_a_refused_retry_settles_nothing()
+    public async Task After_a_lost_answer_a_refused_retry_proves_nothing()
     {
         await using var cluster = await ApiCluster.StartAsync();
         // The first attempt took effect and its answer was lost: the retry's 412 must not be passed on as the

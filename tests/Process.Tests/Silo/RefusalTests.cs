@@ -24,7 +24,7 @@ public sealed class RefusalTests(
         var ports = new[] { ("HTTP", a.Http), ("peer", a.Peer), ("silo", a.Silo), ("gateway", a.Gateway) };
         foreach (var (name, address) in ports)
             using (Occupy(address))
-                await RefusedAsync(a, $"cannot listen on the {name} address {address}", mayPass: true);
+                await RefusedAsync(a, $"cannot listen on the {name} address {address}", isTransient: true);
     }
 
     [Theory]
@@ -83,7 +83,7 @@ public sealed class RefusalTests(
         var cluster = await WholeAsync(shared);
         await using var second = new Node("A", cluster.Home) { Data = cluster.A.Data };
         var config = cluster.WriteConfig("moved.json", [second, cluster.B, cluster.C]);
-        await EndsAsync(second.Start(config), "A", "is in use by a running node", mayPass: true);
+        await EndsAsync(second.Start(config), "A", "is in use by a running node", isTransient: true);
         (await cluster.A.Client.PutAsync("k", "1")).MustBe(201);
     }
 
@@ -144,10 +144,10 @@ public sealed class RefusalTests(
         await stranger.KillAsync();
     }
 
-    private static async Task RefusedAsync(Node node, string reason, string? config = null, bool mayPass = false)
+    private static async Task RefusedAsync(Node node, string reason, string? config = null, bool isTransient = false)
     {
         var before = Snapshot.Of(node.Data);
-        await EndsAsync(node.Start(config), node.Name, reason, mayPass);
+        await EndsAsync(node.Start(config), node.Name, reason, isTransient);
         Assert.Equal(before, Snapshot.Of(node.Data));
     }
 
@@ -159,9 +159,9 @@ public sealed class RefusalTests(
         Assert.Equal(before, Snapshot.Of(node.Data));
     }
 
-    private static async Task EndsAsync(NodeProcess process, string name, string reason, bool mayPass = false)
+    private static async Task EndsAsync(NodeProcess process, string name, string reason, bool isTransient = false)
     {
-        Assert.Equal(mayPass ? 1 : 78, await process.ExitAsync(Poll.Patience));
+        Assert.Equal(isTransient ? 1 : 78, await process.ExitAsync(Poll.Patience));
         var line = Assert.Single(process.Errors);
         Assert.StartsWith($"{name} cannot start: ", line);
         Assert.Contains(reason, line);

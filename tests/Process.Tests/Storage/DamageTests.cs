@@ -31,7 +31,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
             b.Data = AmnesiaTests.CopyOf(whole, $"damaged-{round}");
             FlipBits(b.Data, new Random(round), flips: 40);
             b.Start();
-            await SettledAsync(b, c);
+            await FinishedStartingAsync(b, c);
             foreach (var node in new[] { b, c }.Where(node => node.IsRunning))
                 for (var i = 0; i < Keys; i++)
                 {
@@ -154,8 +154,8 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>It has ended, has no vote, or has met the other node.</summary>
-    private static Task SettledAsync(Node damaged, Node other) => Poll.UntilAsync(
-        "the damaged node is settled",
+    private static Task FinishedStartingAsync(Node damaged, Node other) => Poll.UntilAsync(
+        "the damaged node has finished starting",
         async () => damaged.Process.HasExited || await HasNoVoteAsync(damaged) || await other.Client.IsReadyAsync());
 
     private static async Task<bool> HasNoVoteAsync(Node node) =>

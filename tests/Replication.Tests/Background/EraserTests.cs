@@ -39,7 +39,7 @@ public sealed class EraserTests : IDisposable
         for (var i = 0; i < 20; i++) await DeleteAsync(Kept($"old{i}-"));
         var key = Kept("k");
         await _three.SetAsync(key);
-        await _three.SettleAsync(key);
+        await _three.ConvergeAsync(key);
         await WalkAsync();
         _three.Time.Advance(Grace);
 
@@ -72,7 +72,7 @@ public sealed class EraserTests : IDisposable
     {
         var key = Kept("k");
         await _three.SetAsync(key);
-        await _three.SettleAsync(key);
+        await _three.ConvergeAsync(key);
         _three.Cut(2);
         await _three.DeleteAsync(key);
         _three.Mend(2);
@@ -123,7 +123,7 @@ public sealed class EraserTests : IDisposable
     {
         var key = Kept("k");
         await _three.SetAsync(key);
-        await _three.SettleAsync(key);
+        await _three.ConvergeAsync(key);
         Assert.True(await Majority.InstallAsync(_three.Cluster, 2));
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
@@ -175,7 +175,7 @@ public sealed class EraserTests : IDisposable
     {
         await _three.SetAsync(key);
         await _three.DeleteAsync(key);
-        await _three.SettleAsync(key);
+        await _three.ConvergeAsync(key);
     }
 
     /// <summary>A key for which the first replica is responsible.</summary>

@@ -79,7 +79,7 @@ public sealed class KeyComparisonTests
     }
 
     [Fact]
-    public void A_key_that_always_changes_is_settled_once_all_replicas_stored_something_newer()
+    public void A_key_that_always_changes_matches_once_all_replicas_stored_something_newer()
     {
         var comparison = new KeyComparison(Key.From("k"));
         Assert.Equal(ComparisonVerdict.Open, comparison.Add(Look("5x 4w 5x")));

@@ -72,7 +72,7 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     public void Delay(int replica) => _links[replica].Delayed = new();
 
     public Task<Reply> HandleAsync(int replica, Request request) =>
-        _links[replica].Replica.HandleAsync(request, ConfigurationEpoch);
+        _links[replica].Replica.HandleCopyAsync(request, ConfigurationEpoch);
 
     public Register? Row(int replica, Key key) => _links[replica].Replica.Store.Read(key);
 
@@ -82,14 +82,14 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     public Task<WriteResult> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Cluster.Ids.Next()));
 
     /// <summary>Waits until all replicas that are not cut hold what was chosen last.</summary>
-    public async Task SettleAsync(Key key)
+    public async Task ConvergeAsync(Key key)
     {
         Assert.True(await Maintenance.RepairAsync(key));
         var deadline = Environment.TickCount64 + Poll.Patience.TotalMilliseconds;
         var reached = _links.Where(l => l.IsReachable).ToArray();
         while (reached.Select(l => l.Replica.Store.Read(key)?.Accepted).Distinct().Count() > 1)
         {
-            Assert.True(Environment.TickCount64 < deadline, "The replicas do not settle.");
+            Assert.True(Environment.TickCount64 < deadline, "The replicas do not converge.");
             await Task.Yield();
         }
     }

@@ -44,8 +44,8 @@ public sealed class ReconfigurationTests
     [InlineData("ABC", "", "", "C", "A", "does not reach B", true)]
     [InlineData("ABC", "", "B", "", "AB", "a majority of A,C must be up", true)]
     public void What_cannot_finish_is_refused(
-        string voters, string add, string remove, string replace, string up, string why, bool mayPass) =>
-        Refuses(why, mayPass, Plan(Formed(voters), new(Set(add), Set(remove), Set(replace)), up));
+        string voters, string add, string remove, string replace, string up, string why, bool isTransient) =>
+        Refuses(why, isTransient, Plan(Formed(voters), new(Set(add), Set(remove), Set(replace)), up));
 
     [Fact]
     public void A_new_disk_must_answer_be_unused_and_be_known_to_all()
@@ -107,10 +107,11 @@ public sealed class ReconfigurationTests
         return Reconfiguration.Plan(mine, change, new(A, Set(Listed.Replace(",", "")), Set(up), met));
     }
 
-    private static void Refuses(string why, bool mayPass, (VoterChangeResult Result, ClusterConfiguration? Next) plan)
+    private static void Refuses(
+        string why, bool isTransient, (VoterChangeResult Result, ClusterConfiguration? Next) plan)
     {
         Assert.Contains(why, plan.Result.Refusal, StringComparison.Ordinal);
-        Assert.Equal((mayPass, null), (plan.Result.MayPass, plan.Next));
+        Assert.Equal((isTransient, null), (plan.Result.IsTransient, plan.Next));
     }
 
     private static Hello Empty(NodeId node) => new(node, Guid.NewGuid(), Listed, false, null);

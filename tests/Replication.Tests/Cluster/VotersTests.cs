@@ -33,7 +33,7 @@ public sealed class VotersTests : IDisposable
         Meet(node, Empty());
         var forming = node.Hello.Forming;
         Assert.NotEqual(Guid.Empty, forming);
-        await SettleAsync();
+        await DrainAsync();
         Assert.False(node.HasVote);
         await node.MeetAsync(Empty() with { Forming = forming }, isAnswer: true);
         await Poll.UntilAsync("the configuration is stored", () => node.HasVote);
@@ -65,7 +65,7 @@ public sealed class VotersTests : IDisposable
         Meet(node, Empty());
         Assert.Equal(Guid.Empty, node.Hello.Forming);
         Meet(node, Empty() with { Forming = open.Hello.Forming });
-        await SettleAsync();
+        await DrainAsync();
         Assert.False(node.HasVote);
         Assert.Null(_disk.Configuration);
     }
@@ -77,7 +77,7 @@ public sealed class VotersTests : IDisposable
         Meet(node, Formed(Configuration(Guid.NewGuid())));
         Assert.NotNull(node.NoVoteReason);
         Meet(node, Formed(Configuration(_disk.Identity.DiskId)));
-        await SettleAsync();
+        await DrainAsync();
         Assert.False(node.HasVote);
         Assert.Null(_disk.Configuration);
         Assert.Equal(0, _disk.LastChange);
@@ -100,7 +100,7 @@ public sealed class VotersTests : IDisposable
         await node.MeetAsync(Formed(ours), isAnswer: true);
         Assert.Equal(FrameIdentity.Of(ours), node.IdentityFor(B));
         Assert.Equal(DiskOfB, node.VotingDisk(B));
-        await SettleAsync();
+        await DrainAsync();
         Assert.Empty(_fatal);
     }
 
@@ -113,7 +113,7 @@ public sealed class VotersTests : IDisposable
         var node = Make();
         var later = ours with { ConfigurationEpoch = ours.ConfigurationEpoch + missed };
         await node.MeetAsync(Formed(later), isAnswer: true);
-        await SettleAsync();
+        await DrainAsync();
         Assert.Equal(adopts ? later : ours, node.Configuration);
     }
 
@@ -141,7 +141,7 @@ public sealed class VotersTests : IDisposable
         var written = Assert.IsType<PeerReply.Written>(
             Ask(new PeerRequest.Forward(Key.From("k"), new Dispatch(change), 1)));
         Assert.IsType<WriteResult.NotApplied>(written.Result);
-        var shown = Assert.IsType<PeerReply.Shown>(
+        var shown = Assert.IsType<PeerReply.ReadDone>(
             Ask(new PeerRequest.Forward(Key.From("k"), null, 1)));
         Assert.IsType<ReadResult.Unavailable>(shown.Result);
 
@@ -220,7 +220,7 @@ public sealed class VotersTests : IDisposable
         Assert.False(node.HasVote);
         Assert.StartsWith("its disk went backward: B remembers", node.NoVoteReason, StringComparison.Ordinal);
         Assert.Equal(Guid.Empty, node.Stamp.Start);
-        await SettleAsync();
+        await DrainAsync();
         Assert.Equal(node.NoVoteReason, _disk.Loss);
         Assert.True(node.Hello.IsLost);
         var next = Make();
@@ -304,5 +304,5 @@ public sealed class VotersTests : IDisposable
     }
 
     /// <summary>Waits until everything queued before is on disk.</summary>
-    private Task SettleAsync() => _replica.AmendAsync(_ => { }).Soon();
+    private Task DrainAsync() => _replica.AmendAsync(_ => { }).Soon();
 }

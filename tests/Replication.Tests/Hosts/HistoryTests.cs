@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Hosts;
 /// <remarks>docs/internals/protocol/history.md.</remarks>
 public sealed class HistoryTests : IAsyncLifetime
 {
-    private static readonly Caller Admin = new(Grant.Everything("an admin"), DoorRules.Default);
+    private static readonly Caller Admin = new(Grant.Everything("an admin"), FrontEndRules.Default);
     private static readonly Caller Shop = Admin with { Application = "shop" };
 
     private readonly TempFolder _folder = new();

@@ -24,7 +24,7 @@ public sealed class VerificationTests
         await cluster.SetAsync("A", "k0777", "first");
         var older = cluster.Disks["C"].Read(key);
         await cluster.SetAsync("A", "k0777", "right");
-        await SettledAsync(cluster, key);
+        await ConvergedAsync(cluster, key);
         Alter(cluster, key, row => damage switch
         {
             "another value" => row with { Entry = row.Entry! with { Value = Bench.Text("wrong") } },
@@ -87,7 +87,7 @@ public sealed class VerificationTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var key = Applications.Stored("shop", Key.From("state"));
         await cluster["A"].Store.ChangeAsync(key, Change.Set(cluster["A"].Ids.Next(), Bench.Text("right")), default);
-        await SettledAsync(cluster, key);
+        await ConvergedAsync(cluster, key);
         Alter(cluster, key, row => row with { Entry = row.Entry! with { Value = Bench.Text("wrong") } });
         var result = await VerifyAsync(cluster, "A");
         Assert.Equal((1, 1), (result.Different, result.Repaired));
@@ -110,7 +110,7 @@ public sealed class VerificationTests
     }
 
     /// <summary>Every replica has examined what the others stored: what one loses is not delivered again.</summary>
-    private static Task SettledAsync(HostCluster cluster, Key key)
+    private static Task ConvergedAsync(HostCluster cluster, Key key)
     {
         var disks = cluster.Disks.Values;
         return Poll.UntilAsync(

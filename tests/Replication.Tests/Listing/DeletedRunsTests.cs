@@ -17,7 +17,7 @@ public sealed class DeletedRunsTests
         three.Own.Put(hidden, Samples.Accepted(1, "value"));
         await three.SetAsync(deleted);
         await three.DeleteAsync(deleted);
-        await three.SettleAsync(deleted);
+        await three.ConvergeAsync(deleted);
         three.OwnReplica.Runs.Hint(deleted);
         await new RunFinder(three.OwnReplica, three.Cluster).RunOnceAsync(default);
         Assert.True(three.OwnReplica.Runs.Contains(deleted));

@@ -157,7 +157,7 @@ public sealed class NodeStoreTests
         await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
         Assert.IsType<WriteResult.NotApplied>(result);
-        Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.Shown>(await shown.Task).Result);
+        Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.ReadDone>(await shown.Task).Result);
         Assert.Null(await cluster.GetAsync("B", K.Text));
 
         static TaskCompletionSource<PeerReply> Reply() => new();

@@ -215,11 +215,11 @@ public sealed class GoldenTests
         { new PeerReply.Written(new WriteResult.WrongType("gone")), "06" + "0E" + GoneHex },
         { new PeerReply.Written(new WriteResult.TooLong("gone")), "06" + "0F" + GoneHex },
         {
-            new PeerReply.Shown(new ReadResult.Found(Some, 300, DateTimeOffset.FromUnixTimeMilliseconds(Time))),
+            new PeerReply.ReadDone(new ReadResult.Found(Some, 300, DateTimeOffset.FromUnixTimeMilliseconds(Time))),
             "07" + "06" + "AC02" + TimeHex + ValueHex
         },
-        { new PeerReply.Shown(new ReadResult.Absent()), "07" + "07" },
-        { new PeerReply.Shown(new ReadResult.Unavailable("gone")), "07" + "08" + GoneHex },
+        { new PeerReply.ReadDone(new ReadResult.Absent()), "07" + "07" },
+        { new PeerReply.ReadDone(new ReadResult.Unavailable("gone")), "07" + "08" + GoneHex },
     };
 
     /// <summary>Without the checksum at the end.</summary>
@@ -245,7 +245,7 @@ public sealed class GoldenTests
             new(A, Disk, "A,B", true, new(Other, 2, [new(A, Disk), new(B, Guid.Empty)])
             {
                 Next = [new(A, Disk), new(B, Other) { Joined = 2 }],
-                IsOfOlderProgram = true,
+                IsLegacyReplacement = true,
             })
             {
                 Starts = StartHistory.First(Other),
@@ -307,7 +307,7 @@ public sealed class GoldenTests
     {
         var messages = Requests().Concat(Replies()).Concat(Outcomes()).Select(row => row[0]).ToList();
         var writes = messages.OfType<PeerReply.Written>().Select(message => message.Result);
-        var reads = messages.OfType<PeerReply.Shown>().Select(message => message.Result);
+        var reads = messages.OfType<PeerReply.ReadDone>().Select(message => message.Result);
         var pinned = messages.Concat(writes).Concat(reads).Select(example => example.GetType());
         Type[] kinds = [typeof(PeerRequest), typeof(PeerReply), typeof(WriteResult), typeof(ReadResult)];
         Assert.Empty(kinds.SelectMany(kind => kind.GetNestedTypes()).Where(type => !type.IsAbstract).Except(pinned));

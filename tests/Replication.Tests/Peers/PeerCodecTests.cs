@@ -124,7 +124,7 @@ public sealed class PeerCodecTests
             new ReadResult.Absent(), new ReadResult.Unavailable("no majority"),
         ];
         foreach (var read in reads)
-            Assert.Equal(read, Assert.IsType<PeerReply.Shown>(Through(new PeerReply.Shown(read))).Result);
+            Assert.Equal(read, Assert.IsType<PeerReply.ReadDone>(Through(new PeerReply.ReadDone(read))).Result);
     }
 
     [Fact]

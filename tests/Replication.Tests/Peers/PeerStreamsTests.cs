@@ -26,7 +26,7 @@ public sealed class PeerStreamsTests
     {
         var budget = new SendBudget();
         var senders = Enumerable.Range(0, 20).Select(_ => new FrameSender(Identity, () => default, budget)).ToArray();
-        var reply = new PeerReply.Shown(new ReadResult.Found(new(new byte[Limits.ValueBytes], ""), 1, null));
+        var reply = new PeerReply.ReadDone(new ReadResult.Found(new(new byte[Limits.ValueBytes], ""), 1, null));
         var added = senders.Sum(sender =>
         {
             var count = 0;

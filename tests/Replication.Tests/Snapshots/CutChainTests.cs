@@ -36,7 +36,7 @@ public sealed class CutChainTests : IDisposable
     {
         var (cut, answer) = await BeginAsync(1);
         var write = WriteAsync();
-        Assert.IsType<Reply.ReadAnswer>(await _replica.HandleAsync(new Request.Read(K, 1, Ballot.None), 0).Soon());
+        Assert.IsType<Reply.ReadAnswer>(await _replica.HandleCopyAsync(new Request.Read(K, 1, Ballot.None), 0).Soon());
         Assert.Null(await CutAsync(new(2, default)));
         Assert.False(write.IsCompleted);
         answer();
@@ -165,7 +165,7 @@ public sealed class CutChainTests : IDisposable
     }
 
     private Task<Reply> WriteAsync() =>
-        _replica.HandleAsync(new Request.Prepare(K, 1, new(++_ballots, Bench.A, 1, 0)), 0).Soon();
+        _replica.HandleCopyAsync(new Request.Prepare(K, 1, new(++_ballots, Bench.A, 1, 0)), 0).Soon();
 
     private PeerReply Read(long id) =>
         _replica.Snapshots.Read(new PeerRequest.Page(KeySelection.Of(new("", null, 1)), 10, 1000) { Snapshot = id });

@@ -122,7 +122,7 @@ public sealed class WatchTests : IAsyncLifetime
         await using var watch = await Follower.StartAsync(_cluster["A"]);
         Assert.Contains(["B", "C"], name => _cluster[name].Replica.ReadLocal(lone.Key) is not null);
         var decided = await _cluster.GetAsync("B", "k"); // absent if the other two answered first
-        await _cluster["B"].Replica.HandleAsync(lone, 1); // the late accept changes nothing any more
+        await _cluster["B"].Replica.HandleCopyAsync(lone, 1); // the late accept changes nothing any more
         Assert.Equal(decided, await _cluster.GetAsync("B", "k"));
     }
 
@@ -189,11 +189,11 @@ public sealed class WatchTests : IAsyncLifetime
     {
         var (key, term) = (Key.From("k"), new Ballot(1_000, new(5), 1, 0));
         foreach (var name in new[] { "A", "B", "C" })
-            await _cluster[name].Replica.HandleAsync(new Request.Prepare(key, 1, term), 1);
+            await _cluster[name].Replica.HandleCopyAsync(new Request.Prepare(key, 1, term), 1);
         var entry = Batch.Apply(
             Entry.Unwritten(1, 0), [new Proposal(Change.Set(new(9, 9), Bench.Text("half")), 0)]).Entry;
         var lone = new Request.Accept(key, 1, term with { Seq = 1 }, entry);
-        await _cluster["A"].Replica.HandleAsync(lone, 1);
+        await _cluster["A"].Replica.HandleCopyAsync(lone, 1);
         return lone;
     }
 }

@@ -131,7 +131,7 @@ public sealed class ConfigurationCheckTests : IDisposable
     public void Only_what_may_pass_is_worth_another_start()
     {
         Assert.Equal(78, ExitCodes.Of(new StartException("wrong"), hasStarted: false));
-        Assert.Equal(1, ExitCodes.Of(new StartException("busy") { MayPass = true }, hasStarted: false));
+        Assert.Equal(1, ExitCodes.Of(new StartException("busy") { IsTransient = true }, hasStarted: false));
         Assert.Equal(1, ExitCodes.Of(new StoreException("disk full"), hasStarted: true));
         Assert.Equal(78, ExitCodes.Of(new StoreException("unknown version") { IsLasting = true }, hasStarted: false));
         var damage = new StoreException("damaged") { IsDamage = true };

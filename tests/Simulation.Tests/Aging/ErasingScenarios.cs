@@ -104,7 +104,7 @@ internal static class ErasingScenarios
         var configuration = s.C.Host!.Cluster.Terms.ConfigurationEpoch;
         s.Do(s.C, host => host.Replica.LearnAsync(s.Delete(), configuration, host.Replica.Erasures.Generation));
         s.Until("A erases the key", () => s.A.Disk.Content.Read(s.X) is null);
-        var reply = s.Do(s.A, host => host.Replica.HandleAsync(prepare, configuration));
+        var reply = s.Do(s.A, host => host.Replica.HandleCopyAsync(prepare, configuration));
         Expect(true, reply is Reply.Rejected, "A rejects the prepare");
     }
 

@@ -58,7 +58,7 @@ internal static class Knobs
         Size(typeof(PeerCatchUp), "Backlog", 1, 4),
         Throttle(typeof(PeerCatchUp), "Parallel", 1, 2),
         Throttle(typeof(SharePreparer), "MaxWait", 1, 1),
-        Throttle(typeof(ShareTerm), "MaxUnsettled", 1, 2),
+        Throttle(typeof(ShareTerm), "MaxGivenUp", 1, 2),
         Throttle(typeof(ShareTerm), "MaxClaims", 2, 8),
         Throttle(typeof(Ballot), "TermLength", 4, 16) with { Gate = "Seq % TermLength == TermLength - 1" },
         Throttle(typeof(ChangeDispatcher), "Reach", 4, 16),

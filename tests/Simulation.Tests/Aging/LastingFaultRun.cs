@@ -10,7 +10,7 @@ namespace OrleansKv.Simulation.Aging;
 internal sealed class LastingFaultRun
 {
     /// <summary>How long the fault lasts.</summary>
-    public const int FaultDuration = SettleTime + FaultTime;
+    public const int FaultDuration = RecoveryTime + FaultTime;
 
     private const int Grace = 6000;
 
@@ -18,7 +18,7 @@ internal sealed class LastingFaultRun
     /// The phases: random trouble, time to recover and to notice the fault, the fault, and the return.
     /// </summary>
     private const int TroubleTime = 2000;
-    private const int SettleTime = 4000;
+    private const int RecoveryTime = 4000;
     private const int FaultTime = 16_000;
     private const int ReturnTime = 4000;
 
@@ -70,10 +70,10 @@ internal sealed class LastingFaultRun
 
     private void Run()
     {
-        _load.Start(until: _world.Now + TroubleTime + SettleTime + FaultDuration + ReturnTime);
+        _load.Start(until: _world.Now + TroubleTime + RecoveryTime + FaultDuration + ReturnTime);
         MakeTrouble();
         _fault.Begin(_world, _victim);
-        _script.Pass(SettleTime);
+        _script.Pass(RecoveryTime);
         DemandProgress();
         DemandCheapReturn();
         _world.Witness.JudgeTheRest();
@@ -88,7 +88,7 @@ internal sealed class LastingFaultRun
         _script.Pass(TroubleTime);
         _world.Calm($"only the lasting fault follows");
         LastingFault.End(_world);
-        _script.Pass(SettleTime);
+        _script.Pass(RecoveryTime);
     }
 
     private void DemandProgress()
@@ -118,7 +118,7 @@ internal sealed class LastingFaultRun
     {
         var returned = _world.Now;
         var settings = _load.Settings.Where(key => _load.CreatedAt[key] < returned - MaxLatency).ToList();
-        var deleted = DeletedBefore(returned - SettleTime).ToList();
+        var deleted = DeletedBefore(returned - RecoveryTime).ToList();
         LastingFault.End(_world);
         for (var end = returned + (10 * Grace); deleted.Exists(IsStored) || !settings.TrueForAll(IsEverywhere);)
         {

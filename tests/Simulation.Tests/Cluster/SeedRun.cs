@@ -65,7 +65,7 @@ internal sealed class SeedRun : ISimulation
         _world.Calm($"a majority heals");
         foreach (var node in _world.Nodes) node.LearnClock();
         if (_world.Configuration is null) AwaitFounding();
-        foreach (var node in _world.Living.OrderBy(_ => _world.Dice.Random.Next()).ToList()) Settle(node);
+        foreach (var node in _world.Living.OrderBy(_ => _world.Dice.Random.Next()).ToList()) ResumeAndCheck(node);
         _world.Run(HealTime, () => _world.Living.All(n => n.Life is null || n.Life.Pending == 0));
         _world.Run(HealTime, () => Serving.All(n => n.Life!.Voters.HasVote));
         foreach (var node in _world.Living)
@@ -86,7 +86,7 @@ internal sealed class SeedRun : ISimulation
             throw new Violation(null, "a healed cluster is not formed");
     }
 
-    private void Settle(SimulatedNode node)
+    private void ResumeAndCheck(SimulatedNode node)
     {
         node.Resume();
         if (!node.MayVote) return;

@@ -10,7 +10,7 @@ internal static class FenceMutants
     public static IEnumerable<Mutant> OfHosts =>
     [
         new("a change without an answer is simply sent again", 100, new Edit(
-            typeof(ChangeDispatcher), "SettleAsync", "var closing =",
+            typeof(ChangeDispatcher), "CloseFenceAsync", "var closing =",
             """
             if (!cluster.Clock.IsPast(deadline)) return (new FenceReport(0, fence.Epoch, default).ToResult(), failed);
             var closing =
@@ -24,7 +24,7 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("a fence is closed under a term that it admits", 300, new Edit(
-            typeof(ChangeDispatcher), "SettleAsync", "doubt.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
+            typeof(ChangeDispatcher), "CloseFenceAsync", "doubt.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
         {
             Theme = "owners",
         },

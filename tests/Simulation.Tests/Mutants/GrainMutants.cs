@@ -38,9 +38,10 @@ internal static class GrainMutants
         Read("the promise of a grain's own replica is ignored", "TheOwnersPromiseCountsToo",
             new Edit(typeof(ReadTally), "JudgeOffer", "<= ballot.Term", "<= ballot.Term || from == ballot.Node")),
         Read("two promises confirm a grain among five voters", "FiveVotersNeedThreePromises",
-            new Edit(typeof(ReadTally), "JudgeOffer", "quorum.IsMet(loyal)", "loyal.Count >= 2")),
+            new Edit(typeof(ReadTally), "JudgeOffer", "quorum.IsMet(confirming)", "confirming.Count >= 2")),
         Read("the old voters alone confirm a grain", "AJointConfigurationNeedsBothMajorities",
-            new Edit(typeof(ReadTally), "JudgeOffer", "quorum.IsMet(loyal)", "quorum.Old.HasMajority(loyal)")),
+            new Edit(
+                typeof(ReadTally), "JudgeOffer", "quorum.IsMet(confirming)", "quorum.Old.HasMajority(confirming)")),
         Read("a grain answers by a term of another configuration", "ATermOfAnotherConfigurationGivesNoAnswer",
             new Edit(typeof(Proposer), "Offer", "&& _configuration == query.ConfigurationEpoch", "")),
         Read("a grain answers by a term of another clear epoch", "AClearVoidsTheAnswer",

@@ -102,7 +102,7 @@ internal static class HistoryMutants
         },
         Full("a full node watches only its replica", "AWatchDeliversWhatItsReplicaRefuses", FollowsNoPeer),
         Full("a watch passes an undecided entry of a peer", "AWatchSettlesWhatOnePeerHas",
-            new(typeof(SettlingReader), "SettleAsync", ">= changed.Accepted", ">= Ballot.None")),
+            new(typeof(SettlingReader), "WaitForMajorityAsync", ">= changed.Accepted", ">= Ballot.None")),
         Full("a stalled node keeps its watches", "AWatchEndsWithoutAMajority",
             new(typeof(WatchHub), "Tick", "_stalledTicks + 1", "1")),
         Full("a full replica stores every tombstone", "ATombstoneBringsNoRefusedValue",

@@ -17,7 +17,7 @@ internal static class RetryMutants
     public static IEnumerable<Mutant> All =>
     [
         new("changes ignore the retry log", 20, new Edit(
-            typeof(KeyOperations), "UsesLog", "!key.IsVital", "key.Text.Length < 0"))
+            typeof(KeyOperations), "UsesLog", "!key.IsClusterMetadata", "key.Text.Length < 0"))
         {
             Check = typeof(RetryRun).FullName!,
         },

@@ -26,12 +26,13 @@ internal static class ShareMutants
             Theme = "ALateAcceptIsRefusedByTheOwner",
         },
         new("a share term is used before its node has examined a peer", 1, new Edit(
-            typeof(SharePreparer), "SettleAsync", "!copy.HasCopied(asked)", "asked < 0"))
+            typeof(SharePreparer), "PromiseAndCopyAsync", "!copy.HasCopied(asked)", "asked < 0"))
         {
             Theme = "AnOwnerBuildsOnAWriteThatItMissed",
         },
         new("a peer is examined before it has erased its cleared rows", 1, new Edit(
-            typeof(SharePreparer), "SettleAsync", "if (await FloorAsync(link, request) is null) return null;", ""))
+            typeof(SharePreparer), "PromiseAndCopyAsync", "if (await FloorAsync(link, request) is null) return null;",
+            ""))
         {
             Theme = "AClearedRowIsOverwrittenAfterTheCopy",
         },
@@ -57,7 +58,7 @@ internal static class ShareMutants
     [
         .. OfNewKeys.Select(mutant => mutant with { Theme = ShareWalk.NewKeys }),
         new("a share term promises nothing for the keys of applications", 1000, new Edit(
-            typeof(SharePromises), "Of", "key.IsVital", "key.IsSystem"))
+            typeof(SharePromises), "Of", "key.IsClusterMetadata", "key.IsSystem"))
         {
             Theme = ShareWalk.OfApplications,
         },
@@ -70,11 +71,11 @@ internal static class ShareMutants
             "var claim = node.Share?.TryClaim(key, node); walk.Later(() => Begin(change, claim, node.Read(key)));",
             "var row = node.Read(key); walk.Later(() => Begin(change, node.Share?.TryClaim(key, node), row));")),
         new("a claim ends before the own replica has stored it", 1000, new Edit(
-            typeof(ShareClaim), "GiveUp", "if (_isSettled) share.End(key);", "share.End(key);")),
+            typeof(ShareClaim), "GiveUp", "if (_mayEnd) share.End(key);", "share.End(key);")),
         new("a claim ends once its first accept is stored", 1000, new Edit(
             typeof(ShareClaim), "Sent", "round), false);", "round), _rounds.First != 0);")),
         new("a claim ends while its proposer holds the term", 1000, new Edit(
-            typeof(ShareClaim), "Answered", "_isSettled && _isGivenUp", "_isSettled")),
+            typeof(ShareClaim), "Answered", "_mayEnd && _isGivenUp", "_mayEnd")),
         new("the term of a claim is resumed without a claim", 1000, new Edit(
             typeof(Proposer), "Park", "&& Claim is null", "")),
     ];

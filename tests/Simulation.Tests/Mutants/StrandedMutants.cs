@@ -40,7 +40,7 @@ internal static class StrandedMutants
         Wrong("a clear is installed without being chosen", "AClearThatOneNodeInstalledIsFinished", new Edit(
             typeof(Clearing), "RunAsync", "await ChooseAsync(next, deadline)", "(next, default(WriteResult))")),
         Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
-            typeof(ControlKeySettler), "LookAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
+            typeof(ControlKeySettler), "CheckAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
         Wrong("a listing shows a clear that no majority knows", "AClearThatAListingShowedIsFinal",
             new Edit(typeof(QuorumScan), "AskAsync", "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||")),
         Wrong("a bare promise is not settled", "AClearThatOneNodeAcceptedNeverHappens",

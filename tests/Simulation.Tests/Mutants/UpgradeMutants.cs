@@ -21,9 +21,9 @@ internal static class UpgradeMutants
         Wrong("a node with an older disk reads from its peers", "waits-beside-a-majority",
             new(typeof(PeerLink), "IsReachable", "&& !_self.AwaitsUpgrade", "")),
         Wrong("a node counts the answers of an older release", "entered-alone",
-            new(typeof(PeerConnection), "RunStreamAsync", "!stream.Program.Suits(self.Level)", "self.Level < 0")),
+            new(typeof(PeerConnection), "RunStreamAsync", "!stream.Release.Suits(self.Level)", "self.Level < 0")),
         Wrong("a node serves with 0.6 while that serves an older release", "entered-alone",
-            new(typeof(Voters), "AwaitsUpgrade", "|| HasThreeReleases", "")),
+            new(typeof(Voters), "AwaitsUpgrade", "|| OlderNodesCanDecide", "")),
         Wrong("an upgrade waits for new voters that are gone", "upgrade-during-change",
             new(typeof(UpgradeSurvey), "Permits", "| Absent", "")),
     ];

@@ -17,14 +17,14 @@ internal sealed class RetriedCall
     public static readonly Key Debit = Key.From("k1");
     public static readonly Key Queue = Key.From("jobs/");
 
-    private static readonly Caller Anyone = new(Grant.Everything("a client"), DoorRules.Default);
-    private static readonly ConditionalWeakTable<ReplicaHost, Door> Doors = [];
+    private static readonly Caller Anyone = new(Grant.Everything("a client"), FrontEndRules.Default);
+    private static readonly ConditionalWeakTable<ReplicaHost, FrontEnd> FrontEnds = [];
 
     private readonly Send _send;
 
     private RetriedCall(string name, Send send) => (Name, _send) = (name, send);
 
-    private delegate Task<string> Send(Door door, Idempotency id, CancellationToken hangUp);
+    private delegate Task<string> Send(FrontEnd frontEnd, Idempotency id, CancellationToken hangUp);
 
     /// <summary>Its idempotency key.</summary>
     public string Name { get; }
@@ -33,25 +33,26 @@ internal sealed class RetriedCall
 
     public static RetriedCall Increment(string name) => Of(name, Counter, Change.Increment(default, 1));
 
-    public static RetriedCall Of(string name, Key key, Change change) => new(name, async (door, id, hangUp) =>
-        TextOf((await door.Engine.ChangeAsync(Anyone, key, id.Identify(key, change), hangUp)).Value));
+    public static RetriedCall Of(string name, Key key, Change change) => new(name, async (frontEnd, id, hangUp) =>
+        TextOf((await frontEnd.Engine.ChangeAsync(Anyone, key, id.Identify(key, change), hangUp)).Value));
 
     /// <summary>Moves 1 from <see cref="Debit"/> to <see cref="Counter"/>.</summary>
     public static RetriedCall Transfer(string name) =>
         Of(name, new([], [new(Debit, Change.Increment(default, -1)), new(Counter, Change.Increment(default, 1))], []));
 
-    public static RetriedCall Of(string name, TransactionRequest request) => new(name, async (door, id, hangUp) =>
-        (await door.Engine.TransactAsync(Anyone, request with { Idempotency = id }, _ => 0, hangUp)).Value is var ended
+    public static RetriedCall Of(string name, TransactionRequest request) => new(name, async (frontEnd, id, hangUp) =>
+        (await frontEnd.Engine.TransactAsync(Anyone, request with { Idempotency = id }, _ => 0, hangUp)).Value
+            is var ended
         && ended?.Result is WriteResult.Committed
             ? $"done {string.Join(", ", ended.Results.Select(result => TextOf(result.Written)))}"
             : TextOf(ended?.Result));
 
     /// <summary>Pushes its name.</summary>
-    public static RetriedCall Push(string name) => new(name, async (door, id, _) => TextOf((await door.Sequences
+    public static RetriedCall Push(string name) => new(name, async (frontEnd, id, _) => TextOf((await frontEnd.Sequences
         .PushAsync(Anyone, Queue, id.Identify(Queue, Change.Set(default, Value.FromText(name))))).Value));
 
-    public static RetriedCall Take(string name) => new(name, async (door, id, hangUp) =>
-        await door.Engine.TakeAsync(Anyone, new(Queue.Text, null, 1), id, _ => 0, hangUp) switch
+    public static RetriedCall Take(string name) => new(name, async (frontEnd, id, hangUp) =>
+        await frontEnd.Engine.TakeAsync(Anyone, new(Queue.Text, null, 1), id, _ => 0, hangUp) switch
         {
             { Refusal: not null } => Refused,
             { Value: null } => "done",
@@ -67,7 +68,8 @@ internal sealed class RetriedCall
     {
         try
         {
-            return await _send(Doors.GetValue(host, Door.Of), new(Name, TimeSpan.FromMilliseconds(age)), hangUp);
+            return await _send(
+                FrontEnds.GetValue(host, FrontEnd.Of), new(Name, TimeSpan.FromMilliseconds(age)), hangUp);
         }
         catch (OperationCanceledException) when (hangUp.IsCancellationRequested)
         {
@@ -83,9 +85,9 @@ internal sealed class RetriedCall
         _ => Refused,
     };
 
-    private sealed record Door(StoreEngine Engine, SequenceWriter Sequences)
+    private sealed record FrontEnd(StoreEngine Engine, SequenceWriter Sequences)
     {
-        public static Door Of(ReplicaHost host)
+        public static FrontEnd Of(ReplicaHost host)
         {
             var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
             return new(engine, new(engine));

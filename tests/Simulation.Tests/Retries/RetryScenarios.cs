@@ -127,7 +127,7 @@ internal static class RetryScenarios
     {
         var (owner, _) = s.RetryElsewhere(Calls);
         foreach (var node in s.World.Nodes.Where(node => node != owner))
-            s.Do(node, host => host.Replica.HandleAsync(new Request.InstallEpoch(2), 1));
+            s.Do(node, host => host.Replica.HandleCopyAsync(new Request.InstallEpoch(2), 1));
         foreach (var end in Array.ConvertAll(Calls, call => s.Begin(owner, host => call.SendAsync(host, 0))))
             Expect(Forgotten, end(), "a first attempt");
         Expect<(string?, long?)>((null, 0), (s.Get(Counter), s.Count(Queue)), "the cleared keys");
@@ -257,7 +257,7 @@ internal static class RetryScenarios
     {
         var retry = new Idempotency("old").Identify(Counter, Change.Increment(default, 1));
         var now = s.World.EarliestClock;
-        var note = RetryLogPage.Appendix([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)]);
+        var note = RetryLogPage.EncodeForAppend([RetryNote.Of(retry with { FirstSentAfter = new(2) }, now)]);
         byte[] bytes = [1, 0, .. note.Bytes.Span]; // the first clear epoch, which has no time
         var old = new Value(bytes, Value.Binary);
         s.Do(s.A, host => host.Operations.Keys.ChangeAsync(
@@ -358,7 +358,7 @@ internal static class RetryScenarios
         s.Committed(s.X, 1);
         s.Fill(s.B, s.C);
         var put = Batch.Apply(Entry.Unwritten(1, 0), [new(Change.Set(s.World.NewId(), Attempt.ValueOf(2)), 0)]).Entry;
-        s.Do(s.A, host => host.Replica.HandleAsync(new Request.Accept(s.Y, 1, new(1000, s.C.Id, 1, 1), put), 1));
+        s.Do(s.A, host => host.Replica.HandleCopyAsync(new Request.Accept(s.Y, 1, new(1000, s.C.Id, 1, 1), put), 1));
         s.Until("the key is released", () => s.World.Nodes.All(node => node.Disk.Shows(s.X).Item2?.Value is not null));
         s.C.Crash();
         Expect("2", s.Get(s.Y), "the unfinished put");

@@ -46,7 +46,8 @@ internal sealed class ShareNode : ITermSource
 
     public ParkedTerms Parked { get; private set; } = new(100);
 
-    private bool IsTidy => _rows.All(held => held.Value.Row.Entry is not { } entry || entry.Epoch == EpochOf(held.Key));
+    private bool HasErasedCleared =>
+        _rows.All(held => held.Value.Row.Entry is not { } entry || entry.Epoch == EpochOf(held.Key));
 
     public Ballot NewTerm() => _terms.NewTerm();
 
@@ -111,7 +112,7 @@ internal sealed class ShareNode : ITermSource
         var (change, key) = peer._changes.FirstOrDefault(record => record.Key > examined);
         if (change == 0)
         {
-            if (_preparing?.Promises.ContainsKey(peer) == true) _preparing.Value.Promises[peer] = peer.IsTidy;
+            if (_preparing?.Promises.ContainsKey(peer) == true) _preparing.Value.Promises[peer] = peer.HasErasedCleared;
             return;
         }
         if (peer.Read(key) is { Entry: { } entry } row && entry.Epoch == EpochOf(key) && row.Accepted > Held(key))
@@ -172,12 +173,12 @@ internal sealed class ShareNode : ITermSource
     }
 
     /// <summary>Promises the term and uses it, once one peer has promised it and was caught up with.</summary>
-    public void SettleShare()
+    public void AdoptShare()
     {
         if (_preparing is not var (request, promises) || request.Epoch != Epoch) return;
         foreach (var (peer, isCopied) in promises)
         {
-            if (!isCopied || peer.Epoch != Epoch || !peer.IsTidy) continue;
+            if (!isCopied || peer.Epoch != Epoch || !peer.HasErasedCleared) continue;
             _preparing = null;
             if (Handle(request) is not Reply.CurrentEpoch) return;
             Share = new(request, Quorum.ConfigurationEpoch, peer.State.Floor.Revision);

@@ -147,7 +147,7 @@ internal sealed class ShareWalk
             case < 68: CatchUp(node); break;
             case < 84: foreach (var each in Keys) node.Erase(each); break;
             case < 91: node.PrepareShare(); break;
-            case < 98: node.SettleShare(); break;
+            case < 98: node.AdoptShare(); break;
             default: Repeatedly(0.4, () => Propose(key)); break;
         }
     }

@@ -111,8 +111,8 @@ internal sealed class ShellRun : ISimulation
     private void Calm()
     {
         _world.Calm($"all is calm");
-        foreach (var node in _world.Nodes) Settle(node, isChosen: true);
-        Settle("after the trouble");
+        foreach (var node in _world.Nodes) StartOrCrash(node, isChosen: true);
+        ExpectAgreement("after the trouble");
         _world.Watchers.Demand("after the trouble");
         _world.Nodes[^1].Disk.Content.Room = DiskRoom.Ample;
     }
@@ -137,7 +137,7 @@ internal sealed class ShellRun : ISimulation
     /// <summary>Keeps the nodes running, including one that was about to end when the trouble did.</summary>
     private void KeepUp()
     {
-        foreach (var node in _world.Nodes) Settle(node, isChosen: true);
+        foreach (var node in _world.Nodes) StartOrCrash(node, isChosen: true);
         if (!IsIdle) _world.Loop.After(_world.Plan.RestartAfter, KeepUp);
     }
 
@@ -149,13 +149,13 @@ internal sealed class ShellRun : ISimulation
         var count = _world.Witness.Cluster is null ? _world.Plan.Voters : (_world.Voters.Count / 2) + 1;
         var chosen = _world.Nodes.Where(n => n.IsVoter).OrderBy(_ => _world.Dice.Random.Next()).Take(count);
         var up = chosen.ToList();
-        foreach (var node in _world.Nodes) Settle(node, up.Contains(node));
+        foreach (var node in _world.Nodes) StartOrCrash(node, up.Contains(node));
         if (!_world.Loop.Run(HealTime, () => _world.Witness.Cluster is not null))
             throw new Violation(null, "a healed set of nodes forms no cluster");
         Serve();
     }
 
-    private static void Settle(ShellNode node, bool isChosen)
+    private static void StartOrCrash(ShellNode node, bool isChosen)
     {
         node.Process?.Resume();
         if (node.Process is null && isChosen) node.Start();
@@ -168,10 +168,10 @@ internal sealed class ShellRun : ISimulation
         foreach (var node in _world.Nodes.Concat(_world.Copies))
             if (node.Process is null)
                 node.Start();
-        Settle("by late delivery alone");
+        ExpectAgreement("by late delivery alone");
         DemandExpiry();
         Serve();
-        Settle("at the end");
+        ExpectAgreement("at the end");
         _world.Watchers.Demand("at the end");
         if (_world.Plan.Verifies && !_world.Loop.Run(Horizon, () => _world.Verifier.IsDone))
             throw new Violation(null, "an altered entry is not repaired");
@@ -209,7 +209,7 @@ internal sealed class ShellRun : ISimulation
     }
 
     /// <summary>Without a word from a client all voters with room come to hold the same.</summary>
-    private void Settle(string when)
+    private void ExpectAgreement(string when)
     {
         if (_world.Loop.Run(HealTime, () => AllKeys.All(Agree))) return;
         var key = AllKeys.First(k => !Agree(k));

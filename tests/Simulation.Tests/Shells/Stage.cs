@@ -53,7 +53,7 @@ internal sealed class Stage
     public void Deliver(Request request, string names)
     {
         foreach (var name in names)
-            if (Ask(name, host => host.Replica.HandleAsync(request, Cluster.ConfigurationEpoch)) is Reply.Rejected)
+            if (Ask(name, host => host.Replica.HandleCopyAsync(request, Cluster.ConfigurationEpoch)) is Reply.Rejected)
                 throw new Violation(null, $"{name} refuses {request}");
     }
 

@@ -67,7 +67,7 @@ internal static class ColdKeyScenarios
         var second = Accept(row.Accepted.Next().Next());
         Expect(true, first() is Reply.Acceptance && second() is Reply.Acceptance, "both accepts are stored");
 
-        Func<Reply> Accept(Ballot ballot) => script.Begin(script.C, host => host.Replica.HandleAsync(
+        Func<Reply> Accept(Ballot ballot) => script.Begin(script.C, host => host.Replica.HandleCopyAsync(
             new Request.Accept(script.X, row.Entry!.Epoch, ballot, row.Entry), host.Cluster.Terms.ConfigurationEpoch));
     }
 

@@ -65,7 +65,7 @@ internal static class ControlKeyScenarios
         stage.Strand(ControlKeys.ClearTarget, ClearAsync);
         var erase = new Request.Erase(ControlKeys.ClearTarget, ClearEpochs.OfSystemKeys, Ballot.None);
         foreach (var name in "BC")
-            stage.Ask(name, host => host.Replica.HandleAsync(erase, stage.Cluster.ConfigurationEpoch));
+            stage.Ask(name, host => host.Replica.HandleCopyAsync(erase, stage.Cluster.ConfigurationEpoch));
         ALaterPutSurvives(stage);
     }
 

@@ -34,7 +34,7 @@ public sealed class CopyTests : IDisposable
         }
         using var store = RocksStore.Open(_folder.Path, Samples.A, options);
         Assert.False(store.IsKnownToHold(keys[0], first, 1));
-        while (store.CountKeys()) { }
+        while (store.WarmUpStep()) { }
         Assert.InRange(Samples.Keys(100).Count(key => store.IsKnownToHold(key, first, 1)), 95, 100);
 
         var cache = new RowCache(8192, 4096);

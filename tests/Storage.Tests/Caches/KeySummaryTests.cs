@@ -67,7 +67,7 @@ public sealed class KeySummaryTests : IDisposable
         File.Delete(_folder[KeySummary.FileName]);
         using var again = Open(_folder);
         Assert.Null(again.Keys);
-        while (again.CountKeys()) { }
+        while (again.WarmUpStep()) { }
         Assert.Equal(140, again.Keys);
     }
 
@@ -89,7 +89,7 @@ public sealed class KeySummaryTests : IDisposable
         File.WriteAllBytes(_folder[KeySummary.FileName], outdated);
 
         using var restarted = RocksStore.Open(_folder.Path, Samples.A);
-        while (restarted.CountKeys()) { }
+        while (restarted.WarmUpStep()) { }
         Assert.True(restarted.IsKnownToHaveValue(erased[0]));
         Assert.Equal((1, 0), (restarted.Keys, restarted.Tombstones));
     }

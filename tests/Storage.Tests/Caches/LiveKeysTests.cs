@@ -26,7 +26,7 @@ public sealed class LiveKeysTests : IDisposable
         }
         using var reopened = Open();
         Assert.Null(reopened.ApplicationKeys);
-        while (reopened.CountKeys()) { }
+        while (reopened.WarmUpStep()) { }
         Assert.Equal((1, 3), (reopened.Keys, reopened.ApplicationKeys));
     }
 
@@ -67,7 +67,7 @@ public sealed class LiveKeysTests : IDisposable
                 reopened.Put(Samples.Key(random.Next(4000)), Samples.Accepted(revision, text));
             }
         });
-        while (reopened.CountKeys()) { }
+        while (reopened.WarmUpStep()) { }
         Volatile.Write(ref isCounted, true);
         await writing;
         var live = Samples.Keys(4000).Count(key => reopened.Read(key)?.Entry is { IsTombstone: false });
@@ -90,12 +90,12 @@ public sealed class LiveKeysTests : IDisposable
         using (var store = Open())
         {
             Assert.Null(store.HighestRevision);
-            while (store.CountKeys()) { }
+            while (store.WarmUpStep()) { }
             Assert.Equal(7, store.HighestRevision);
             store.Commit(new() { State = store.State with { Floor = new(default, 9) } });
         }
         using var reopened = Open();
-        while (reopened.CountKeys()) { }
+        while (reopened.WarmUpStep()) { }
         Assert.Equal(9, reopened.HighestRevision);
     }
 
@@ -126,7 +126,7 @@ public sealed class LiveKeysTests : IDisposable
             File.WriteAllBytes(file, other);
             using var store = OpenLarge();
             Assert.Null(store.Keys);
-            while (store.CountKeys()) { }
+            while (store.WarmUpStep()) { }
             Assert.Equal(known, Known(store));
         }
 

@@ -68,7 +68,7 @@ public sealed class OverwriteTests : IDisposable
         for (var step = 1; step <= 300; step++)
         {
             var request = RandomRequest(random, model, step);
-            Assert.Equal(await expected.HandleAsync(request, 0), await actual.HandleAsync(request, 0));
+            Assert.Equal(await expected.HandleCopyAsync(request, 0), await actual.HandleCopyAsync(request, 0));
             if (step % 50 == 0) Operations.AssertSame(model, _store, $"seed {seed}, step {step}");
         }
         Assert.Equal(Samples.Keys(Keys).Count(key => model.Read(key).HasValueIn(1)), _store.Keys);

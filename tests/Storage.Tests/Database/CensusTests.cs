@@ -59,7 +59,7 @@ public sealed class CensusTests : IDisposable
         using var snapshot = store.Snapshot();
         var expected = KeyCensus.Of(snapshot)!.Value;
         Assert.Equal((expected, expected.Heads), (snapshot.TryGetCensus(), store.TryGetAllHeads()));
-        while (store.CountKeys()) { }
+        while (store.WarmUpStep()) { }
         Assert.Equal(store.Keys, expected.Values);
     }
 

@@ -32,7 +32,7 @@ public sealed class MetaCodecTests
         var (a, b) = (NodeId.Parse("A"), NodeId.Parse("B"));
         var first = new ClusterConfiguration(Disk, 1, [new(a, Disk), new(b, Disk)]);
         var joining = first.Begin(first.Current, new Dictionary<NodeId, Guid> { [b] = Guid.NewGuid() });
-        var ofRelease = joining with { Voters = [new(a, Disk), new(b, Guid.Empty)], IsOfOlderProgram = true };
+        var ofRelease = joining with { Voters = [new(a, Disk), new(b, Guid.Empty)], IsLegacyReplacement = true };
         Assert.Equal(16 + 1 + 1 + (2 * 17), Written(first).Length);
         Assert.Equal(2, Written(first)[17]);
         Assert.Equal((0x82, 2), (Written(joining)[17], Written(joining)[18 + (2 * 18)]));

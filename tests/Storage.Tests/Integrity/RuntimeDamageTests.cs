@@ -15,18 +15,18 @@ public sealed class RuntimeDamageTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    public static TheoryData<string> Doors => ["read", "list", "changes", "commit"];
+    public static TheoryData<string> Uses => ["read", "list", "changes", "commit"];
 
     [Theory]
-    [MemberData(nameof(Doors))]
-    public void It_is_an_error_at_every_door_and_the_next_start_has_no_vote_even_if_it_does_not_see_it(string door)
+    [MemberData(nameof(Uses))]
+    public void It_is_an_error_in_every_operation_and_the_next_start_has_no_vote_even_if_it_does_not_see_it(string use)
     {
         Dictionary<string, byte[]> whole;
         Fill();
         using (var store = RocksStore.Open(_folder.Path, Samples.A, Options))
         {
             whole = Damage.Everywhere(_folder);
-            var met = Assert.Throws<StoreException>(() => Use(store, door));
+            var met = Assert.Throws<StoreException>(() => Use(store, use));
             Assert.True(met.IsDamage);
             Assert.Contains("Treat this disk as lost", met.Message, StringComparison.Ordinal);
             Assert.DoesNotContain('\n', met.Message);
@@ -68,9 +68,9 @@ public sealed class RuntimeDamageTests : IDisposable
         Assert.Contains("could not be recorded", met.Message, StringComparison.Ordinal);
     }
 
-    private static void Use(RocksStore store, string door)
+    private static void Use(RocksStore store, string use)
     {
-        switch (door)
+        switch (use)
         {
             case "read":
                 for (var i = 0; i < Rows; i++) Assert.Equal(Row(i), store.Read(Samples.Key(i)));

@@ -50,7 +50,7 @@ public sealed class ModelTests
             $"{context}: keys with '{prefix}' after {after}, at most {limit}");
         var span = new KeySpan(after ?? "", random.Next(3) == 0 ? null : Samples.Key(random.Next(45)).Text);
         Assert.Equal(model.Scan(span, descending: true, limit), store.Scan(span, descending: true, limit));
-        if (random.Next(10) == 0) store.CountKeys();
+        if (random.Next(10) == 0) store.WarmUpStep();
         var all = model.Scan(KeySpan.All, descending: false, 100);
         Assert.Equal(
             all.Select(found => (found, model.Read(found).HasValueIn(1))), store.ScanValues(KeySpan.All, false, 100));

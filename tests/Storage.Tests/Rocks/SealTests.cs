@@ -22,7 +22,7 @@ public sealed class SealTests
                 });
             using var store = RocksStore.Open(folder.FullName, Samples.A);
             Assert.Equal((3, seal, null), (store.State.Epoch, store.State.Seal, store.HighestOfAll));
-            while (store.CountKeys()) Assert.Null(store.HighestOfAll);
+            while (store.WarmUpStep()) Assert.Null(store.HighestOfAll);
             Assert.Equal(high.Promised, store.HighestOfAll?.Ballot);
             Assert.Equal(own, store.Heads(null)[0].Key);
             Assert.Equal(store.Read(Key.From("k"))!.Accepted, Assert.Single(store.Heads(own.Text)).Accepted);

@@ -29,7 +29,7 @@ public sealed class SweepTests : IDisposable
         var erasures = store.Erasures;
         using (var replica = new Replica(store, e => Assert.Fail(e.Message)))
         {
-            await replica.HandleAsync(new Request.InstallEpoch(2), 0);
+            await replica.HandleCopyAsync(new Request.InstallEpoch(2), 0);
             await Poll.UntilAsync("the rows are erased", () => store.Count == 1);
             Assert.False(store.IsKnownToHaveValue(Samples.Key(2), erasures)); // a scan has found it just before
             await Poll.UntilAsync("the cache is emptied", () => store.Read(Samples.Key(1)) is null);
@@ -90,7 +90,7 @@ public sealed class SweepTests : IDisposable
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         var clear = new StoreBatch { State = store.State with { Epoch = 2 } };
         Assert.Null(Sweep.Plan(store, clear));
-        while (store.CountKeys()) Assert.Null(store.Highest);
+        while (store.WarmUpStep()) Assert.Null(store.Highest);
         Assert.NotNull(Sweep.Plan(store, clear));
         Assert.Equal(70, clear.State.Value.Floor.Revision);
     }

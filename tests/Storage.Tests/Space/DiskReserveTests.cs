@@ -36,7 +36,7 @@ public class DiskReserveTests
         long reserved, long merge, DiskRoom room, long spare)
     {
         _use = _use with { MergeBytes = merge * MiB };
-        var reserve = Reserve(new StoreOptions { ReserveBytes = reserved * MiB }.On(_use.DiskBytes));
+        var reserve = Reserve(new StoreOptions { ReserveBytes = reserved * MiB }.ScaledTo(_use.DiskBytes));
         Assert.Equal((room, spare * MiB), (reserve.Room, reserve.Spare));
     }
 
@@ -108,7 +108,7 @@ public class DiskReserveTests
     public void What_is_written_in_the_background_fits_into_the_reserve(
         long disk, long memtables, long logs, long level)
     {
-        var options = StoreOptions.Default.On(disk * MiB);
+        var options = StoreOptions.Default.ScaledTo(disk * MiB);
         Assert.Equal(
             (memtables * MiB, logs * MiB, level * MiB),
             (options.MemtableBytes, options.LogBytes, options.LevelBytes));
@@ -117,7 +117,7 @@ public class DiskReserveTests
     [Fact]
     public void A_small_reserve_does_not_make_many_small_files_of_a_large_store()
     {
-        var options = new StoreOptions { ReserveBytes = MiB }.On(100_000 * MiB);
+        var options = new StoreOptions { ReserveBytes = MiB }.ScaledTo(100_000 * MiB);
         Assert.Equal((8 * MiB, 16 * MiB), (options.MemtableBytes, options.LevelBytes));
     }
 

@@ -48,7 +48,7 @@ internal sealed class FleetPart(Cluster cluster, Options options)
         await AtBothSizesAsync(Watchers, IdleAsync);
         await AtBothSizesAsync(Watchers, OneChangeAsync);
         await AtBothSizesAsync(Watchers / 5, StartTogetherAsync);
-        await SettleAsync();
+        await WaitUntilIdleAsync();
         await StartTogetherAsync(2 * Watchers / 5);
         await AtBothSizesAsync(Watchers / 10, RegistrationAsync);
         await AtBothSizesAsync(Watchers / 20, LockAsync);
@@ -60,7 +60,7 @@ internal sealed class FleetPart(Cluster cluster, Options options)
     {
         foreach (var size in (int[])[largest / 10, largest])
         {
-            await SettleAsync();
+            await WaitUntilIdleAsync();
             await measure(size);
         }
     }
@@ -73,11 +73,11 @@ internal sealed class FleetPart(Cluster cluster, Options options)
         await using (var crowd = Crowd.AtFirstNode(cluster, size))
         {
             await crowd.GraduallyAsync((one, i) => crowd.FollowAsync(stop => one.WatchAsync($"idle/{i}/", null, stop)));
-            await SettleAsync();
+            await WaitUntilIdleAsync();
             beside = await CostOfPutAsync(Period);
             memory = FirstNode.MemoryMegabytes - memory;
         }
-        await SettleAsync();
+        await WaitUntilIdleAsync();
         var alone = (before + await CostOfPutAsync(Period / 3)) / 2;
         Show(size, "idle watchers of one node", $"a put costs it {beside / alone:0.00} times; {memory:+0;-0} MB");
     }
@@ -156,7 +156,7 @@ internal sealed class FleetPart(Cluster cluster, Options options)
     {
         cluster.StopNode(0);
         await cluster.RestartAsync(0);
-        await SettleAsync();
+        await WaitUntilIdleAsync();
         await using var crowd = Crowd.AtFirstNode(cluster, size);
         var cost = await CostAsync(() => crowd.TogetherAsync((one, _) => crowd.FollowAsync(stop =>
             from seen in one.WatchAsync("resumed/", position, stop)
@@ -175,7 +175,7 @@ internal sealed class FleetPart(Cluster cluster, Options options)
     }
 
     /// <summary>Waits, for at most half a period, until the nodes have finished the work of the last step.</summary>
-    private async Task SettleAsync()
+    private async Task WaitUntilIdleAsync()
     {
         for (var i = 0; i < 10; i++)
             if ((await CostAsync(() => Task.Delay(Period / 20))).Cores < 0.15)

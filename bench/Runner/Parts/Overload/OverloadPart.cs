@@ -25,7 +25,7 @@ internal sealed class OverloadPart(Options options)
     private readonly List<Line> _lines = [];
 
     /// <summary>Goodput is counted after the deadline's length, when the queues no longer grow.</summary>
-    private double Settling => options.IsQuick ? 1 : OpenLoad.Deadline.TotalSeconds;
+    private double RampSeconds => options.IsQuick ? 1 : OpenLoad.Deadline.TotalSeconds;
 
     private int Counted => 2 * options.Seconds;
 
@@ -105,8 +105,9 @@ internal sealed class OverloadPart(Options options)
         List<(double, double)> points = [(0, 0)];
         foreach (var factor in Factors)
         {
-            var calls = await OpenLoad.RunAsync(put, (factor * capacity, Settling + Counted));
-            var good = calls.Count(call => call.IsGood && call.Ended >= Settling && call.Ended < Settling + Counted);
+            var calls = await OpenLoad.RunAsync(put, (factor * capacity, RampSeconds + Counted));
+            var good = calls.Count(
+                call => call.IsGood && call.Ended >= RampSeconds && call.Ended < RampSeconds + Counted);
             var goodput = (double)good / Counted;
             points.Add((factor / Factors[^1], goodput));
             Show($"{factor} times", $"{goodput:N0} good a second, {goodput / capacity:0.00} of the capacity", calls);
@@ -116,12 +117,12 @@ internal sealed class OverloadPart(Options options)
         async Task RecoverAsync(string what, double factor)
         {
             var calls = await OpenLoad.RunAsync(
-                put, (factor * capacity, DisturbanceSeconds), (Normal * capacity, Settling));
+                put, (factor * capacity, DisturbanceSeconds), (Normal * capacity, RampSeconds));
             var late = calls.Where(call => !call.IsGood || call.Seconds > PromptSeconds).DefaultIfEmpty().ToList();
             var recovered = Math.Max(0, late.Max(call => call.Due) - DisturbanceSeconds);
             var drained = Math.Max(0, late.Max(call => call.Ended) - DisturbanceSeconds);
-            var figures = recovered > 0.95 * Settling
-                ? $"no recovery within {Settling} s"
+            var figures = recovered > 0.95 * RampSeconds
+                ? $"no recovery within {RampSeconds} s"
                 : $"new calls are prompt after {recovered:0.0} s, the backlog is gone after {drained:0.0} s";
             Show(what, figures, calls);
         }

@@ -114,7 +114,8 @@ internal sealed class SizeTurn(Options options, SizeData data, ISizedSystem syst
             cancellation));
         _cluster.Thaw();
         Directory.Delete(copy, recursive: true);
-        await Generator(Workload.Gets(1)).SettleAsync(Clients, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
+        await Generator(Workload.Gets(1)).WaitForRecoveryAsync(
+            Clients, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
     }
 
     private double Megabytes(int node) => new DirectoryInfo(_cluster.Folder(node))

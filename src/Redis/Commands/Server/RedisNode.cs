@@ -34,7 +34,7 @@ internal sealed class RedisNode(
     /// How the engine treats Redis clients: the node's size limits apply, a burst waits briefly for room before it is
     /// refused, expired keys are hidden, and media types are ignored.
     /// </summary>
-    public static readonly DoorRules Rules =
+    public static readonly FrontEndRules Rules =
         new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
 
     public StoreEngine Engine => engine;

@@ -9,12 +9,12 @@ namespace OrleansKv.Replication.Cluster;
 /// <param name="Older">The nodes that run a release before 0.6.</param>
 internal sealed record PeerReleases(NodeSet Current, NodeSet Previous, NodeSet Older)
 {
-    /// <param name="program">The feature levels that the peer has announced; null if it is down.</param>
-    public PeerReleases With(NodeId peer, PeerProgram? program)
+    /// <param name="release">The feature levels that the peer has announced; null if it is down.</param>
+    public PeerReleases With(NodeId peer, PeerRelease? release)
     {
         var one = NodeSet.Of(peer);
         var others = new PeerReleases(Current - one, Previous - one, Older - one);
-        return program switch
+        return release switch
         {
             null => others,
             { Oldest: >= FeatureLevel.Oldest } => others with { Current = Current | one },

@@ -43,11 +43,12 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
     }
 
     /// <summary>The result of a change that was not proposed, because a read before it has failed.</summary>
-    internal WriteResult Unanswered => Explain(new WriteResult.NotApplied(NoAnswer));
+    internal WriteResult Unanswered => MostSpecific(new WriteResult.NotApplied(NoAnswer));
 
     /// <summary>
     /// Picks the error to report: "no vote" or "no majority" if either applies to this node now, and otherwise the
     /// given failure.
     /// </summary>
-    internal WriteResult Explain(WriteResult failure) => NoVote ?? (replicas.ReachesMajority ? failure : NoMajority);
+    internal WriteResult MostSpecific(WriteResult failure) =>
+        NoVote ?? (replicas.ReachesMajority ? failure : NoMajority);
 }

@@ -70,7 +70,7 @@ internal sealed class KeyHistories(
         var deadline = cluster.Clock.Deadline;
         var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
         if (table is not { Policies.Count: > 0 }) return table;
-        var current = await clearing.BeginAsync(deadline);
+        var current = await clearing.ReadEpochAsync(deadline);
         if (current is not WriteResult.Committed { Revision: var epoch }) return null;
         if (epoch == ReplicaState.Initial.Epoch) return table;
         var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);

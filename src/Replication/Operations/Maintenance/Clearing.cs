@@ -29,14 +29,16 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     /// <summary>
     /// Reads the current clear epoch from a majority, and returns it as the revision of a committed result.
     /// </summary>
-    public async Task<WriteResult> BeginAsync(Deadline deadline) =>
+    public async Task<WriteResult> ReadEpochAsync(Deadline deadline) =>
         await HighestAsync(new Request.AskEpoch(), deadline) is { } highest
             ? new WriteResult.Committed(highest.Epoch, false)
             : NoMajority;
 
     /// <summary>Clears the store by moving a majority to the next clear epoch.</summary>
     /// <param name="revisionFloor">A lower bound for revisions after the clear; 0 leaves it unchanged.</param>
-    /// <param name="epoch">The epoch to clear, as <see cref="BeginAsync"/> returned it; null for the highest.</param>
+    /// <param name="epoch">
+    /// The epoch to clear, as <see cref="ReadEpochAsync"/> returned it; null for the highest.
+    /// </param>
     /// <param name="abandoned">Canceled when the client leaves. Stops the clear only before it is proposed.</param>
     public async Task<WriteResult> RunAsync(
         long revisionFloor, long? epoch, Deadline deadline, CancellationToken abandoned = default)

@@ -74,7 +74,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     /// Only a node with little memory looks, because that costs every change a read.
     /// </summary>
     private static bool IsUncounted(Key key, ProposerCall call) =>
-        MemoryLimit.Share < 1 && !key.IsVital && call.Change?.Value is not { Bytes.Length: > SmallEntry };
+        MemoryLimit.Share < 1 && !key.IsClusterMetadata && call.Change?.Value is not { Bytes.Length: > SmallEntry };
 
     private async Task<bool> BeginsAsync(Turn turn, Deadline latest)
     {

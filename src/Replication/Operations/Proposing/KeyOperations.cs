@@ -28,7 +28,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     {
         // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
         // because one slow clock would make the change look older than its own first attempt (rule R60).
-        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now)
+            return cluster.Refusals.MostSpecific(ClocksUnknown);
         cluster.Agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
         change = change.ExpiringFrom(new(now));
         ChangeAttempt stamped = new(change) { LastSentBy = new(now), Fence = fence, BypassesOwner = bypassesOwner };
@@ -214,7 +215,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// no client changes the cluster's own keys.
     /// </summary>
     private static bool UsesLog(Key key, Change change) =>
-        !key.IsVital && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
+        !key.IsClusterMetadata && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
 
     /// <summary>
     /// Proposes an outcome lookup. Like a change, it is rejected while this node lacks the store's time or the history
@@ -222,9 +223,11 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// </summary>
     private async Task<WriteResult> LookUpAsync(Key key, OutcomeLookup lookup, Deadline deadline)
     {
-        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return cluster.Refusals.Explain(ClocksUnknown);
+        if (await cluster.WaitForClocksAsync(deadline) is not { } now)
+            return cluster.Refusals.MostSpecific(ClocksUnknown);
         cluster.Agreement.NoteStamp(lookup.Fence.Mark.Milliseconds, now);
-        if (!key.IsVital && await cluster.GetPoliciesAsync(deadline) is null) return cluster.Refusals.Unanswered;
+        if (!key.IsClusterMetadata && await cluster.GetPoliciesAsync(deadline) is null)
+            return cluster.Refusals.Unanswered;
         return (await proposer.ProposeAsync(key, lookup, deadline).OffScheduler()).Result;
     }
 

@@ -115,7 +115,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (call.CountsAsChange && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
         var needsRoom = call.Change is { IsDelete: false } or { Options.SavedHistory.IsEmpty: false }
             || call.Command is LockStep.Take;
-        return needsRoom && !_key.IsVital ? _cluster.Refusals.NoRoom : null;
+        return needsRoom && !_key.IsClusterMetadata ? _cluster.Refusals.NoRoom : null;
     }
 
     /// <summary>

@@ -62,7 +62,7 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     private async Task<Proposed> SubmitAsync(Key key, ProposerCall call)
     {
         // The cluster's own keys use no grain: they include the membership table, on which the silo depends.
-        var grains = key.IsVital ? null : _grains;
+        var grains = key.IsClusterMetadata ? null : _grains;
 
         // A one-off operation does not mean that the key is in use, so it leaves nothing in the cache.
         var isOneOff = call.Change is { Options.IsBulk: true }

@@ -12,7 +12,7 @@ internal static class PolicyRounds
     public static ValueTask<T?> WithPolicyAsync<T>(this ClusterContext cluster, Key key, T write, Deadline deadline)
         where T : WriteCommand
     {
-        if (key.IsVital) return new(write);
+        if (key.IsClusterMetadata) return new(write);
         return cluster.Policies.Current is { } table ? new(Covered(cluster, table, key, write)) : ReadFirstAsync();
 
         async ValueTask<T?> ReadFirstAsync() =>

@@ -78,7 +78,10 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         if (head.IsSegmented && isCurrent && !isLong)
             return await ChangeAsync(
                 RetryLogPage.Key,
-                new(cluster.Ids.Next(), RetryLogPage.Appendix(notes), Condition.Exists) { Kind = ChangeKind.Append });
+                new(cluster.Ids.Next(), RetryLogPage.EncodeForAppend(notes), Condition.Exists)
+                {
+                    Kind = ChangeKind.Append,
+                });
 
         // The segment is stored before the head is replaced, or a failure in between would lose its notes (rule R124).
         if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure)

@@ -33,8 +33,8 @@ internal static class Majority
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Clock.Until(deadline)));
         using var limit = cluster.Time.CreateTimer(_ => done.TrySetResult(false), null, wait, Timeout.InfiniteTimeSpan);
         foreach (var link in cluster.Replicas.LinksOf(quorum))
-            if (own is not null && link.Node == cluster.Self) Count(link.Node, own);
-            else link.Send(request, reply => Count(link.Node, pick(reply)));
+            if (own is not null && link.Node == cluster.Self) TallyReply(link.Node, own);
+            else link.Send(request, reply => TallyReply(link.Node, pick(reply)));
         var isWon = await done.Task;
         lock (gate)
         {
@@ -44,7 +44,7 @@ internal static class Majority
             return ofQuorum;
         }
 
-        void Count(NodeId from, T? answer)
+        void TallyReply(NodeId from, T? answer)
         {
             lock (gate)
             {

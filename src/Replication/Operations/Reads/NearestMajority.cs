@@ -62,7 +62,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private void Skip(NodeId peer)
     {
         lock (_answers) _asked = _asked.With(peer);
-        Count(peer, null);
+        TallyReply(peer, null);
     }
 
     private void AskOthersIfNeeded()
@@ -79,11 +79,11 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
                 if (!(nodes - _asked).Contains(link.Node)) continue;
                 _asked = _asked.With(link.Node);
             }
-            link.Send(InConfiguration(request), reply => Count(link.Node, reply as T));
+            link.Send(InConfiguration(request), reply => TallyReply(link.Node, reply as T));
         }
     }
 
-    private void Count(NodeId from, T? answer)
+    private void TallyReply(NodeId from, T? answer)
     {
         lock (_answers)
         {

@@ -17,7 +17,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     /// <summary>
     /// The reply that is counted for a slow peer, which is not asked. If the others disagree, the key's proposer
-    /// settles that sooner than the slow peer would.
+    /// resolves that sooner than the slow peer would.
     /// </summary>
     private static readonly Reply.Unreachable Avoided = new("The replica is much slower than the others.");
 
@@ -101,9 +101,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     public void Receive(NodeId from, Reply reply)
     {
-        if (Count(from, reply, null, isOfGrain: false)) return;
+        if (TallyReply(from, reply, null, isOfGrain: false)) return;
         if (from == _cluster.Self && TakeDeferred() is > 0 and var peers) Ask(peers);
-        Settle();
+        EndRequest();
     }
 
     /// <summary>
@@ -111,14 +111,14 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// </summary>
     bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
     {
-        if (Count(_cluster.Self, seen, null, isOfGrain: true)) return false;
+        if (TallyReply(_cluster.Self, seen, null, isOfGrain: true)) return false;
         Ask(FirstAsked - 1);
         return true;
     }
 
     void IGrainRead.Take(Reply seen, ChosenEntry? chosen)
     {
-        if (!Count(_cluster.Self, seen, chosen, isOfGrain: true)) Settle();
+        if (!TallyReply(_cluster.Self, seen, chosen, isOfGrain: true)) EndRequest();
     }
 
     private static TaskCompletionSource<ProvenEntry?> NewResult() =>
@@ -127,12 +127,12 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private void ReceiveFromOwner(NodeId owner, PeerReply reply)
     {
         if (reply is not PeerReply.GrainAnswer(var seen, var chosen)) Receive(owner, reply.ToReply());
-        else if (!Count(owner, seen, chosen, isOfGrain: true)) Settle();
+        else if (!TallyReply(owner, seen, chosen, isOfGrain: true)) EndRequest();
     }
 
     /// <summary>Adds an answer to the tally, and ends the read if that decides it.</summary>
     /// <returns>Whether the read is over.</returns>
-    private bool Count(NodeId from, Reply reply, ChosenEntry? chosen, bool isOfGrain)
+    private bool TallyReply(NodeId from, Reply reply, ChosenEntry? chosen, bool isOfGrain)
     {
         lock (_tally)
         {
@@ -220,7 +220,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
             }
         }
         if (asked is not null) _cluster.Rounds.Count(asked);
-        Settle();
+        EndRequest();
     }
 
     /// <summary>
@@ -279,7 +279,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>
     /// Notes that a request has ended; if it was the last and nothing is decided, the other replicas are asked.
     /// </summary>
-    private void Settle()
+    private void EndRequest()
     {
         lock (_tally)
         {

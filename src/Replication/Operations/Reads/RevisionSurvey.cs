@@ -60,7 +60,8 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     {
         var store = replica.Store;
         var since = Examined(peer);
-        if (await PointAsync(peer) is not { IsTidy: true } before || before.Epoch < store.State.Epoch) return null;
+        if (await PointAsync(peer) is not { HasErasedCleared: true } before || before.Epoch < store.State.Epoch)
+            return null;
         for (var highest = 0L; !cluster.Clock.IsPast(deadline);)
         {
             var ask = new PeerRequest.Changes(since, Limits.PageKeys) { ConfigurationEpoch = configuration };

@@ -32,7 +32,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     {
         // A retry is noted before it is applied, so that a delayed first attempt is recognized (rule R104). If that
         // fails, as it may at a node without a vote, the node that proposes the change tries again.
-        if (change.IsRetry && !key.IsVital) await NoteAsync([change], deadline);
+        if (change.IsRetry && !key.IsClusterMetadata) await NoteAsync([change], deadline);
         // The date of a retry is checked again: a node that was cut off has heard the other clocks by now (rule R148).
         change = cluster.RetryLog.WithoutDoubtfulDate(change);
         var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
@@ -50,8 +50,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
                 failed = failed.With(owner);
 
             // The dispatch may have been applied, or may still be. Sending another now could apply the change twice.
-            if (result is WriteResult.Unknown unknown && !isOutOfTime && CanSettle(change, unknown))
-                (result, failed) = await SettleAsync(new(key, change, fence, sentAt, unknown), failed, deadline);
+            if (result is WriteResult.Unknown unknown && !isOutOfTime && CanResolve(change, unknown))
+                (result, failed) = await CloseFenceAsync(new(key, change, fence, sentAt, unknown), failed, deadline);
 
             // Another dispatch follows only a fence report: this one was not applied, and never will be (rule R68).
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
@@ -73,24 +73,24 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest)));
 
     /// <summary>
-    /// Whether <see cref="SettleAsync"/> may resolve an unknown outcome. Settling shows only what became of this
-    /// dispatch, so it must not be used if the doubt may concern another attempt by the client.
+    /// Whether <see cref="CloseFenceAsync"/> may resolve an unknown outcome. Closing the fence shows only what became
+    /// of this dispatch, so it must not be used if the doubt may concern another attempt by the client.
     /// </summary>
     /// <remarks>
     /// A timeout or a lost answer concerns this dispatch. "Forgotten" has three causes in <c>Batch.Decide</c>, and the
     /// result does not say which, so the change itself must exclude the last two:
     /// <list type="number">
     /// <item>The proposer sent this dispatch in an accept, and the entry has since dropped the ids of those revisions
-    /// (rule R16). This is the case that settling resolves.</item>
+    /// (rule R16). This is the case that closing the fence resolves.</item>
     /// <item>The change is a retry, and the known ids do not reach back to its first attempt (rule R60). That needs
     /// <see cref="Change.IsRetry"/>. The owner may also have set that from the retry log, which
-    /// <see cref="SettleAsync"/> checks.</item>
+    /// <see cref="CloseFenceAsync"/> checks.</item>
     /// <item>An attempt was applied, but the value that it returned was not kept (rule R18). That needs an operation
     /// that returns a value. It can concern another attempt if the id is the client's, as a fingerprint
     /// indicates.</item>
     /// </list>
     /// </remarks>
-    private static bool CanSettle(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
+    private static bool CanResolve(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
         || (!change.IsRetry && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
     /// <summary>
@@ -100,7 +100,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// <returns>
     /// Its outcome, with a report if it was not applied and never will be; and the nodes that have failed by then.
     /// </returns>
-    private async Task<(WriteResult, NodeSet)> SettleAsync(Doubt doubt, NodeSet failed, Deadline deadline)
+    private async Task<(WriteResult, NodeSet)> CloseFenceAsync(Doubt doubt, NodeSet failed, Deadline deadline)
     {
         var fence = doubt.Fence;
 

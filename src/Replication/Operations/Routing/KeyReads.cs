@@ -22,7 +22,7 @@ internal sealed class KeyReads(
     /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        using var held = key.IsVital ? null : new HeldValues(cluster.LargeReads, keys: 1);
+        using var held = key.IsClusterMetadata ? null : new HeldValues(cluster.LargeReads, keys: 1);
         var read = await AskAsync(key, deadline, held).OffScheduler();
         if (held is { IsRefused: true }) return ReadResult.Overloaded;
         cluster.Rounds.CountGet(read is { IsByGrain: true });
@@ -73,7 +73,7 @@ internal sealed class KeyReads(
         if (activeKey is not null) return true;
 
         // A peer may take this node for the owner while placement does not. A grain elsewhere could not answer.
-        if (!key.IsVital && local.Activations.TryTake() && owners.OwnerOf(key) == cluster.Self) return true;
+        if (!key.IsClusterMetadata && local.Activations.TryTake() && owners.OwnerOf(key) == cluster.Self) return true;
         if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
         return false;
     }

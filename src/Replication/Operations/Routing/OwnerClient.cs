@@ -39,7 +39,8 @@ internal sealed class OwnerClient(
     /// Reads a key through its owner's proposer, after a quorum read has found no majority that agrees.
     /// </summary>
     public async Task<ReadResult> ReadAsync(Key key, Deadline deadline) =>
-        await SendAsync(owners.OwnerOf(key), new PeerRequest.Forward(key, null, 0), deadline) is PeerReply.Shown shown
+        await SendAsync(owners.OwnerOf(key), new PeerRequest.Forward(key, null, 0), deadline)
+            is PeerReply.ReadDone shown
             ? shown.Result
             : await operations.ReadByProposingAsync(key, deadline);
 
@@ -64,7 +65,7 @@ internal sealed class OwnerClient(
             // The last try may have had almost no time, so its failure would hide that a lock was in the way.
             if (hasMetLock && cluster.Clock.IsPast(deadline)
                 && proposed.Result is WriteResult.NotApplied or WriteResult.Unknown)
-                return new(cluster.Refusals.Explain(OutcomeTable.LockedTooLong), null);
+                return new(cluster.Refusals.MostSpecific(OutcomeTable.LockedTooLong), null);
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
             hasMetLock |= step is LockStep.Take && proposed.Result
                 is WriteResult.ConditionFailed or WriteResult.NotApplied { Cause: Cause.LockedTooLong };

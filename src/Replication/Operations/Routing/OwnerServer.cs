@@ -33,7 +33,8 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
                     new PeerReply.Written(await operations.RunAsync(request.Key, forwarded, deadline)),
                 (PeerRequest.ForwardStep { Step: var step }, { } deadline) =>
                     Stepped(step, await operations.TryStepAsync(request.Key, step, deadline)),
-                (_, { } deadline) => new PeerReply.Shown(await operations.ReadByProposingAsync(request.Key, deadline)),
+                (_, { } deadline) =>
+                    new PeerReply.ReadDone(await operations.ReadByProposingAsync(request.Key, deadline)),
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -48,7 +49,7 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
 
     private static PeerReply Refusal(PeerRequest.ForOwner request, WriteResult.NotApplied why) => request switch
     {
-        PeerRequest.Forward { Request: null } => new PeerReply.Shown(new ReadResult.Unavailable(why.Reason)),
+        PeerRequest.Forward { Request: null } => new PeerReply.ReadDone(new ReadResult.Unavailable(why.Reason)),
         PeerRequest.Forward => new PeerReply.Written(why),
         _ => new PeerReply.Stepped(why, null),
     };

@@ -23,7 +23,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     private long _nextHold;
 
     /// <summary>Like <see cref="_nextHold"/>, for non-admin callers, so that they cannot use up every pause.</summary>
-    private long _nextHoldForReaders;
+    private long _nextNonAdminHold;
 
     /// <summary>
     /// The longest pause of writes, in milliseconds: short enough that no peer is suspected and no round times out.
@@ -51,7 +51,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             reply(new PeerReply.Snapshot(refusal));
             return;
         }
-        ref var nextHold = ref CutIds.IsOfReader(cut.Id) ? ref _nextHoldForReaders : ref _nextHold;
+        ref var nextHold = ref CutIds.IsNonAdmin(cut.Id) ? ref _nextNonAdminHold : ref _nextHold;
         if (cluster.Clock.Now >= nextHold) nextHold = cluster.Clock.Now + HoldInterval;
         else hold.End();
         var limit = cluster.Time.CreateTimer(
@@ -76,6 +76,6 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     };
 
     private string TooSlow(NodeId peer) =>
-        $"{peer} did not take its snapshot in time: {cluster.Self} pauses its writes for at most {LongestHold} ms once "
-        + "a second to wait for it.";
+        $"{peer} did not take its snapshot in time: {cluster.Self} can pause its writes for only {LongestHold} ms "
+        + "per second.";
 }

@@ -19,7 +19,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <summary>
     /// The longest pause between two pages, in milliseconds. A page that took longer was mostly waiting.
     /// </summary>
-    private const int LongestYield = 200;
+    private const int LongestThrottle = 200;
 
     private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
 
@@ -43,7 +43,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         var merge = new SnapshotMerge(cluster, cursor.Cut, new(cursor.Nodes));
         var page = await merge.ReadAsync(SelectionOf(prefix, cursor), limit, installs: isFirst);
         var next = page is null ? null : Next(prefix, cursor, page.Rest);
-        if (next is not null && page!.IsBusy) await YieldAsync(cluster.Time.GetElapsedTime(began));
+        if (next is not null && page!.IsBusy) await ThrottleAsync(cluster.Time.GetElapsedTime(began));
         // Only the first response gives the client the cut's id, so an abandoned first page must release the cut.
         var isAbandoned = isFirst && cancellation.IsCancellationRequested;
         if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
@@ -75,8 +75,8 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <summary>
     /// Pauses for as long as the last page took, so that a backup leaves half of the time to clients.
     /// </summary>
-    private Task YieldAsync(TimeSpan worked) => Task.Delay(
-        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestYield)), cluster.Time);
+    private Task ThrottleAsync(TimeSpan worked) => Task.Delay(
+        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestThrottle)), cluster.Time);
 
     /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
     /// <returns>The backup's first cursor, or why the cut failed; neither if no majority is reachable.</returns>
@@ -103,7 +103,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         if (chain is not { } nodes) return default;
         // Random, so that it does not repeat after a restart.
         var id = ((long)cluster.Seeds.Next() << 31) + cluster.Seeds.Next() + 1;
-        if (reader is not null) id = CutIds.ForReader(reader, id);
+        if (reader is not null) id = CutIds.ForNonAdmin(reader, id);
         var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([cluster.Self]))
         {
             ConfigurationEpoch = quorum.ConfigurationEpoch,

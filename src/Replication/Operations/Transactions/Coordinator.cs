@@ -51,7 +51,7 @@ internal sealed class Coordinator(
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         var arrived = cluster.Clock.Now;
         if (await cluster.WaitForClocksAsync(deadline) is not { } now)
-            return cluster.Refusals.Explain(KeyOperations.ClocksUnknown);
+            return cluster.Refusals.MostSpecific(KeyOperations.ClocksUnknown);
         var stamp = new ChangeAttempt(Dated(plan.Identity)) { LastSentBy = new(now) };
         if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
         if (!plan.MayBeRetried) return await CarryOutAsync(plan, stamp, deadline);
@@ -147,12 +147,12 @@ internal sealed class Coordinator(
 
         // Nothing was locked. Members with a later deadline return to the queue.
         members.FindAll(member => member.Deadline.Milliseconds <= deadline.Milliseconds)
-            .ForEach(member => member.SetResult(cluster.Refusals.Explain(isBacklogged ? Backlogged : NotBegun)));
+            .ForEach(member => member.SetResult(cluster.Refusals.MostSpecific(isBacklogged ? Backlogged : NotBegun)));
     }
 
     /// <summary>Blames overload if all slots are in use. Transactions that wait for one busy key need few.</summary>
     private WriteResult OutOfTime() =>
-        cluster.Refusals.Explain(IsBacklogged && Slots.Users >= SlotExecution.Slots ? Backlogged : Starved);
+        cluster.Refusals.MostSpecific(IsBacklogged && Slots.Users >= SlotExecution.Slots ? Backlogged : Starved);
 
     /// <summary>
     /// Guesses from this node's replica whether a compared revision is already outdated, which saves locks on contended

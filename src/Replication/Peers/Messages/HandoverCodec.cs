@@ -138,7 +138,7 @@ internal static class HandoverCodec
         to.UInt32(result.Voters.Bits);
         to.Flag(result.IsDone);
         to.Reason(result.Refusal ?? "");
-        to.Flag(result.MayPass);
+        to.Flag(result.IsTransient);
     }
 
     public static VoterChangeResult ReadResult(ref ByteReader from)

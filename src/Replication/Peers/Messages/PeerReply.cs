@@ -139,10 +139,10 @@ public abstract record PeerReply
     /// <summary>A replica's clear epoch and lower bound for new revisions, which its rows alone do not show.</summary>
     /// <param name="Epoch">The replica's clear epoch.</param>
     /// <param name="Revision">The replica's lower bound for the revisions of keys without a row.</param>
-    /// <param name="IsTidy">
+    /// <param name="HasErasedCleared">
     /// Whether all rows of older clear epochs are erased, so that the revision floor covers them.
     /// </param>
-    public sealed record CopyPoint(long Epoch, long Revision, bool IsTidy) : PeerReply;
+    public sealed record CopyPoint(long Epoch, long Revision, bool HasErasedCleared) : PeerReply;
 
     /// <param name="Held">The accepted ballot and entry of each requested key, in order, for as many as fit.</param>
     public sealed record Entries(IReadOnlyList<Reply.ReadAnswer> Held) : PeerReply;
@@ -173,7 +173,7 @@ public abstract record PeerReply
     public sealed record Written(WriteResult Result) : PeerReply;
 
     /// <summary>The result of a forwarded read.</summary>
-    public sealed record Shown(ReadResult Result) : PeerReply;
+    public sealed record ReadDone(ReadResult Result) : PeerReply;
 
     /// <param name="Bytes">The response of the peer's message handler; empty if it has none.</param>
     internal sealed record Message(byte[] Bytes) : PeerReply;

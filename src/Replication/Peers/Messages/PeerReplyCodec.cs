@@ -36,7 +36,7 @@ internal static class PeerReplyCodec
                 to.Byte((byte)Kind.ForwardedChange);
                 OutcomeCodec.Write(to, m.Result);
                 break;
-            case PeerReply.Shown m:
+            case PeerReply.ReadDone m:
                 to.Byte((byte)Kind.ForwardedRead);
                 OutcomeCodec.Write(to, m.Result);
                 break;
@@ -57,7 +57,7 @@ internal static class PeerReplyCodec
                 to.Byte((byte)Kind.CopyPoint);
                 to.Number(m.Epoch);
                 to.Number(m.Revision);
-                to.Flag(m.IsTidy);
+                to.Flag(m.HasErasedCleared);
                 break;
             case PeerReply.VotersChanged m:
                 to.Byte((byte)Kind.ChangeVoters);
@@ -175,7 +175,7 @@ internal static class PeerReplyCodec
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
-            Kind.ForwardedRead => new PeerReply.Shown(OutcomeCodec.ReadRead(ref from)),
+            Kind.ForwardedRead => new PeerReply.ReadDone(OutcomeCodec.ReadRead(ref from)),
             Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
             Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),

@@ -55,7 +55,7 @@ internal static class StatusCodec
             0 => status,
             1 => status with { IsYielding = true },
             2 => status with { IsFilling = true },
-            var other => throw new CodecException($"{other} is no reason to own no keys."),
+            var other => throw new CodecException($"A status has the unknown flags {other}."),
         };
     }
 

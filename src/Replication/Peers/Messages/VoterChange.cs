@@ -21,7 +21,7 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
 /// Whether these are already the voters. If false and there is no refusal, the change has begun.
 /// </param>
 /// <param name="Refusal">Why the change has not begun or its outcome is unknown, and what to do.</param>
-/// <param name="MayPass">Whether the same request may succeed later, for example once a node is up.</param>
+/// <param name="IsTransient">Whether the same request may succeed later, for example once a node is up.</param>
 /// <param name="IsUndecided">Whether the change may still take effect, despite the refusal.</param>
 public sealed record VoterChangeResult(
-    NodeSet Voters, bool IsDone = false, string? Refusal = null, bool MayPass = false, bool IsUndecided = false);
+    NodeSet Voters, bool IsDone = false, string? Refusal = null, bool IsTransient = false, bool IsUndecided = false);

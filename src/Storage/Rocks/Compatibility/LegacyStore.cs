@@ -132,7 +132,7 @@ internal sealed class LegacyStore : IDisposable
         var row = RecordCodec.Decode(record);
         return row.Change == change && row.Register is not null && key.AsSpan().SequenceEqual(Utf8(row.Key))
             ? row
-            : throw new CodecException($"the record of change {change} is different");
+            : throw new CodecException($"the record of change {change} does not match its key or number");
     }
 
     private static byte[] Utf8(Key key) => Encoding.UTF8.GetBytes(key.Text);

@@ -9,7 +9,7 @@ namespace OrleansKv.Simulation.Shells;
 internal static class RecoveryScenarios
 {
     /// <summary>Long enough for several rounds of hellos and catch-up.</summary>
-    private const int Settled = 2000;
+    private const int SeveralRounds = 2000;
 
     /// <summary>A copy of A is cleared in a test cluster, and then serves clients.</summary>
     public static void ClientsOfClearedCopy(Stage stage)
@@ -34,7 +34,7 @@ internal static class RecoveryScenarios
         stage.World.StartCopy(stage['A'], CopiesOf(stage, "A")[0]);
         var copy = stage.World.Copies[0];
         stage.Until("the copy has no vote", () => copy.Host!.NoVoteReason is not null);
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.World.WithoutPongs = stage['A']; // or its next pong would replace the announcement
         copy.Process!.Run(() => _ = copy.Host!.PrepareToStopAsync());
         ExpectUnharmed(stage, "ABC");
@@ -59,7 +59,7 @@ internal static class RecoveryScenarios
         stage.Start("A");
         ExpectUnharmed(stage, "BC");
         stage.Crash("B");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.Start("B");
         ExpectUnharmed(stage, "BC");
     }
@@ -76,7 +76,7 @@ internal static class RecoveryScenarios
         stage.Crash("ABC");
         stage['A'].Disk.SetAsideFor(copy);
         stage.Start("AB");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.Start("C");
         ExpectUnharmed(stage, "BC");
     }
@@ -89,7 +89,7 @@ internal static class RecoveryScenarios
         stage['A'].Disk.SetAsideFor(copies[0]);
         stage['B'].Disk.SetAsideFor(copies[1]);
         stage.Start("AB");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         if (stage['A'].Host!.Status is not { Ready: false, ProblemCode: "disk-unconfirmed" })
             throw new Violation(null, $"the copy says: {stage['A'].Host!.Status.Problem ?? "ready"}");
         stage.Crash("AB");
@@ -132,7 +132,7 @@ internal static class RecoveryScenarios
         var copy = stage['A'].Disk.Content.Copy();
         stage.Crash("C");
         stage.ChangeTo('A', "ADE");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.Crash("ABDEF");
         stage['A'].Disk.PutInPlace(copy);
         stage.Start("AC");
@@ -169,7 +169,7 @@ internal static class RecoveryScenarios
     public static void MachineIsRestoredWithItsClusterFile(Stage stage)
     {
         stage.Crash("C");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.Write('A', stage.World.Keys[1], 1);
         var copy = stage['A'].Disk.Content.Copy();
         stage.ChangeTo('A', "ABCDE");
@@ -178,7 +178,7 @@ internal static class RecoveryScenarios
         stage['A'].GoBackward(copy);
         stage['A'].Unlisted = stage['C'].Unlisted = Stage.Set("DEF");
         stage.Start("AC");
-        if (stage.World.Loop.Run(5 * Settled, () => stage['A'].Host!.IsReady))
+        if (stage.World.Loop.Run(5 * SeveralRounds, () => stage['A'].Host!.IsReady))
             throw new Violation(null, "the old copy serves");
     }
 
@@ -201,7 +201,7 @@ internal static class RecoveryScenarios
     public static void OldDiskMeetsOutdatedVoter(Stage stage)
     {
         stage.Write('A', stage.World.Keys[0], 1);
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         foreach (var other in "ABCDFGH") stage.World.Cut(stage['E'].Id, stage[other].Id);
         stage['A'].LoseDisk();
         var old = stage['A'].Disk.Former!;
@@ -216,7 +216,7 @@ internal static class RecoveryScenarios
             foreach (var away in "AE")
                 stage.World.Cut(stage[away].Id, stage[other].Id);
         stage.Start("A");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage.Ask('A', host => host.Store.GetAsync(stage.World.Keys[0], Consistency.Linearizable, default).AsTask());
         stage.World.Heal();
         ExpectUnharmed(stage, "BCDE");
@@ -228,7 +228,7 @@ internal static class RecoveryScenarios
         stage.Write('A', stage.World.Keys[0], 1);
         var hello = stage['A'].Host!.Local.Hello;
         ReplaceA(stage);
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         var state = stage.Ask('B', async host =>
         {
             await host.Local.MeetAsync(hello, isAnswer: false);
@@ -243,7 +243,7 @@ internal static class RecoveryScenarios
         var copy = stage['A'].Disk.Content.Copy();
         stage.Write('A', stage.World.Keys[0], 1);
         stage.ChangeTo('A', "A");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         stage['A'].GoBackward(copy);
         stage.Start("A");
         stage.Until("the copy loses its vote", () => stage['A'].Disk.Content.Loss is not null);
@@ -293,7 +293,7 @@ internal static class RecoveryScenarios
         stage.Until("A ends the change", () => ShrinkingOperator.IsEnding(stage.World));
         stage.Crash("A");
         stage.Until("B and C know of their removal", () => "BC".All(name => stage[name].Host!.IsRemoved));
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         if (ShrinkingOperator.MayDismiss(stage.World, Stage.Set("A")))
             throw new Violation(null, "B and C may be stopped, although A is still in the change");
         if (!stage['B'].Host!.Status.Problem!.Contains("keep B running", StringComparison.Ordinal))
@@ -310,7 +310,7 @@ internal static class RecoveryScenarios
     {
         var copies = DivergedCopies.Diverge(stage.World, [.. names.Select(name => stage[name])], shrinks);
         stage.Write('A', stage.World.Keys[0], 1);
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         return copies;
     }
 
@@ -320,7 +320,7 @@ internal static class RecoveryScenarios
         stage['A'].Disk.SetAsideFor(copy);
         stage.Start("A");
         stage.Until("the copy loses its vote", () => stage['A'].Disk.Content.Loss is not null);
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         return stage['A'];
     }
 
@@ -334,7 +334,7 @@ internal static class RecoveryScenarios
 
     private static void ExpectUnharmed(Stage stage, string voters)
     {
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         foreach (var name in voters) stage.Expect(name, stage.World.Keys[0], 1);
     }
 
@@ -350,7 +350,7 @@ internal static class RecoveryScenarios
         stage['B'].LoseDisk();
         if (restartsSurvivor) stage.Crash("A");
         stage.Start(restartsSurvivor ? "AB" : "B");
-        stage.Pass(Settled);
+        stage.Pass(SeveralRounds);
         string?[] messages =
         [
             stage.TryBegin('A', new(Replace: Stage.Set("B"))), stage.TryBegin('B', new(Replace: Stage.Set("B"))),

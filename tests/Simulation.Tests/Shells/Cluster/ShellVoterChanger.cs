@@ -26,7 +26,7 @@ internal sealed class ShellVoterChanger(ShellWorld world)
 
     /// <summary>All voters know that they are, and no other configuration may still be chosen.</summary>
     public bool IsIdle => world.Plan.Changes == 0
-        || (world.Now > _askedAt + Quiet && world.Voters.ToArray().Select(world.Node).All(IsSettled));
+        || (world.Now > _askedAt + Quiet && world.Voters.ToArray().Select(world.Node).All(HasFinished));
 
     public void Start()
     {
@@ -41,7 +41,7 @@ internal sealed class ShellVoterChanger(ShellWorld world)
         world.Repeat(150, Act);
     }
 
-    private bool IsSettled(ShellNode node) => node.HasStoredItsVote
+    private bool HasFinished(ShellNode node) => node.HasStoredItsVote
         && node.Disk.Content.Read(Succession.KeyOf(world.Witness.Cluster!))?.Entry?.Value is null;
 
     private void Act()

@@ -461,7 +461,7 @@ internal static class VoterChangeScenarios
         var joining = first.Begin(first.Current, new Dictionary<NodeId, Guid> { [c.Id] = c.Disk.Id }) with
         {
             Voters = first.Voters.SetItem(2, new(c.Id, Guid.Empty)),
-            IsOfOlderProgram = true,
+            IsLegacyReplacement = true,
         };
         stage['B'].Disk.Write(new() { Configuration = joining }, null);
         stage['B'].Disk.Sync();

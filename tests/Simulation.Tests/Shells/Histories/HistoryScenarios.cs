@@ -24,7 +24,7 @@ internal static class HistoryScenarios
         AWatchDeliversARestoredRevision, AWatchReportsWhatARestoreReplaced, OnlyListingsOfHistoriesReadDeletedKeys,
     }.ToDictionary(scenario => scenario.Method.Name);
 
-    public static readonly Caller Admin = new(Grant.Everything("a test"), DoorRules.Default);
+    public static readonly Caller Admin = new(Grant.Everything("a test"), FrontEndRules.Default);
 
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name) => Play(

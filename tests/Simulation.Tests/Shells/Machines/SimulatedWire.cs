@@ -25,8 +25,8 @@ internal sealed class SimulatedWire(
             node.Release.IsRefusedBy(peer.Release)
                 ? throw new HttpRequestException("409")
                 : Task.FromResult(there.Accept(_self)));
-        var program = node.Release == Release.Today ? peer.Release.Program : PeerProgram.This;
-        return new OpenStream(connection, process, sender) { Program = program };
+        var release = node.Release == Release.Today ? peer.Release.Announced : PeerRelease.This;
+        return new OpenStream(connection, process, sender) { Release = release };
     }
 
     public void Dispose()
@@ -46,7 +46,7 @@ internal sealed class SimulatedWire(
 
         public PipeReader Input => _connection.ToClient.Reader;
 
-        public required PeerProgram Program { get; init; }
+        public required PeerRelease Release { get; init; }
 
         public ValueTask DisposeAsync()
         {

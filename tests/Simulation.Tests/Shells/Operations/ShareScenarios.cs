@@ -228,7 +228,7 @@ internal static class ShareScenarios
         s.Pass(20);
         var (release, commits) = (s.A.Disk.Content.Read(s.X)!.Accepted.Next(), s.A.Host!.Replica.CommitsBegun);
         var accept = new Request.Accept(s.X, 1, release, held with { Lock = null }) { CanWait = true };
-        var stored = s.Begin(s.A, host => host.Replica.HandleAsync(accept, host.Cluster.Terms.ConfigurationEpoch));
+        var stored = s.Begin(s.A, host => host.Replica.HandleCopyAsync(accept, host.Cluster.Terms.ConfigurationEpoch));
         s.Pass(1);
         Expect(commits, s.A.Host.Replica.CommitsBegun, "the commits after a millisecond");
         Expect(Reply.Acceptance.Instance, stored(), "the answer");

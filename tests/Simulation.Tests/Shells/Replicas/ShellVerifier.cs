@@ -38,7 +38,7 @@ internal sealed class ShellVerifier(ShellWorld world)
     {
         foreach (var node in world.Nodes) Judge(node);
         if (_written < Versions) Write();
-        else if (_right is null && IsSettled()) Damage(world.Dice.Pick([.. world.Nodes]));
+        else if (_right is null && HasConverged()) Damage(world.Dice.Pick([.. world.Nodes]));
         var asked = world.Dice.Pick([.. world.Nodes]);
         if (asked is { Process: { IsPaused: false } process, Host: { } host }) process.Run(() => host.Verify(Fast));
         if (!IsDone) Start();
@@ -65,7 +65,7 @@ internal sealed class ShellVerifier(ShellWorld world)
     }
 
     /// <summary>All hold it and have examined that the others do, so that nothing is delivered again.</summary>
-    private bool IsSettled() => world.Loop.Now > _lastWrite + Quiet
+    private bool HasConverged() => world.Loop.Now > _lastWrite + Quiet
         && world.Nodes.Select(node => node.Disk.Shows(Target)).Distinct().Count() == 1
         && world.Nodes.All(node => world.Nodes.All(peer => peer == node || HasExamined(node, peer)));
 

@@ -106,7 +106,7 @@ internal sealed class TransactionScript
     public void Deliver(Request request, params ShellNode[] nodes)
     {
         foreach (var node in nodes.Length == 0 ? World.Nodes : nodes)
-            Do(node, host => host.Replica.HandleAsync(request, host.Cluster.Terms.ConfigurationEpoch));
+            Do(node, host => host.Replica.HandleCopyAsync(request, host.Cluster.Terms.ConfigurationEpoch));
     }
 
     public Func<WriteResult> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(

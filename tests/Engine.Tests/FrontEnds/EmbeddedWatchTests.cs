@@ -2,11 +2,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client;
 using OrleansKv.Embedded;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>An embedded client has no other node at which it could resume a watch (rule R143).</summary>
-[Collection(nameof(DoorNode))]
-public sealed class EmbeddedWatchTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class EmbeddedWatchTests(FrontEndNode node)
 {
     [Fact]
     public async Task A_watch_reports_a_stall_resumes_after_it_and_ends_with_its_node()
@@ -25,7 +25,7 @@ public sealed class EmbeddedWatchTests(DoorNode node)
     }
 
     /// <summary>Ends its first watch, refuses the second, and stops after the third.</summary>
-    private sealed class StallingNode(DoorNode real) : ILocalEngine, IWatchable
+    private sealed class StallingNode(FrontEndNode real) : ILocalEngine, IWatchable
     {
         public List<string?> Tokens { get; } = [];
 

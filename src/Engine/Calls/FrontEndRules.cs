@@ -1,13 +1,13 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The ways in which the engine's behavior differs between client interfaces ("doors"), kept for compatibility with
+/// The ways in which the engine's behavior differs between front ends, kept for compatibility with
 /// earlier releases. Each property has a row in docs/changes.md. The defaults are those of the grains and the embedded
 /// client.
 /// </summary>
-public sealed record DoorRules
+public sealed record FrontEndRules
 {
-    public static readonly DoorRules Default = new();
+    public static readonly FrontEndRules Default = new();
 
     /// <summary>
     /// Whether the node's configured key and value size limits apply, in addition to those of the storage format.

@@ -5,59 +5,60 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OrleansKv.Client;
 using static OrleansKv.Client.BatchOperation;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>
-/// Runs each case through every door of one node. A case sets up the key in the replica, and looks there afterward.
+/// Runs each case through every front end of one node. A case sets up the key in the replica, and looks there
+/// afterward.
 /// </summary>
 /// <remarks>docs/changes.md; the exceptions are those of its section "Where the interfaces differ".</remarks>
-[Collection(nameof(DoorNode))]
-public sealed class DoorTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class FrontEndTests(FrontEndNode node)
 {
     private static readonly Value Text = Value.FromText("7");
     private static readonly WriteOptions IfAbsent = new() { Condition = Condition.Absent };
     private static readonly WriteOptions IfExists = new() { Condition = Condition.Exists };
 
-    public static TheoryData<string> Doors => [.. Door.Names];
+    public static TheoryData<string> FrontEnds => [.. FrontEnd.Names];
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Every_operation_has_the_same_outcome_and_effect(string name)
     {
         foreach (var given in OperationCases.All)
         {
             var operation = given.Spelling.Operation;
-            var expected = (Door.Of(operation, given.Result), given.After);
+            var expected = (FrontEnd.Of(operation, given.Result), given.After);
             if (name == "Redis" && operation is Append(_, var end, _) && given.Result is not WriteResult.TooLong)
             {
                 byte[] joined = [.. (given.Before?.Bytes ?? default).Span, .. end.Bytes.Span];
-                expected = (Door.Number(joined.Length), KeyDraft.StringOf(joined));
+                expected = (FrontEnd.Number(joined.Length), KeyDraft.StringOf(joined));
             }
             Assert.Equal((given.Name, expected), (given.Name, await RunAsync(name, operation, given.Before)));
         }
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Conditions_on_existence_and_a_touch_have_the_same_outcome_and_effect(string name)
     {
         var other = Value.FromText("other");
-        Assert.Equal((Door.Done, other), await RunAsync(name, new Set("k", other, IfAbsent), null));
-        Assert.Equal((Door.Unmet, Text), await RunAsync(name, new Set("k", other, IfAbsent), Text));
-        Assert.Equal((Door.Done, other), await RunAsync(name, new Set("k", other, IfExists), Text));
-        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Set("k", other, IfExists), null));
-        Assert.Equal((Door.Done, null), await RunAsync(name, new Delete("k"), Text));
-        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Delete("k"), null));
-        Assert.Equal((Door.Unmet, null), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), null));
-        Assert.Equal((Door.Done, Text), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), Text));
+        Assert.Equal((FrontEnd.Done, other), await RunAsync(name, new Set("k", other, IfAbsent), null));
+        Assert.Equal((FrontEnd.Unmet, Text), await RunAsync(name, new Set("k", other, IfAbsent), Text));
+        Assert.Equal((FrontEnd.Done, other), await RunAsync(name, new Set("k", other, IfExists), Text));
+        Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, new Set("k", other, IfExists), null));
+        Assert.Equal((FrontEnd.Done, null), await RunAsync(name, new Delete("k"), Text));
+        Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, new Delete("k"), null));
+        Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), null));
+        Assert.Equal((FrontEnd.Done, Text), await RunAsync(name, new Touch("k", TimeSpan.FromHours(1)), Text));
         var left = (await ReadAsync(name, "k"))!.ExpiresAt!.Value - DateTimeOffset.UtcNow;
         Assert.InRange(left.TotalMinutes, 50, 61);
         var minusZero = Value.FromText("-0");
-        Assert.Equal((Door.Refused, minusZero), await RunAsync(name, new Increment("k"), minusZero));
+        Assert.Equal((FrontEnd.Refused, minusZero), await RunAsync(name, new Increment("k"), minusZero));
         Assert.Equal(
-            (Door.Number(1), Value.FromJson(1)),
+            (FrontEnd.Number(1), Value.FromJson(1)),
             await RunAsync(name, new Increment("k"), new(minusZero.Bytes, Value.Json)));
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Awkward_keys_are_stored_and_found_under_their_names(string name)
     {
         string[] keys =
@@ -67,12 +68,12 @@ public sealed class DoorTests(DoorNode node)
         ];
         foreach (var key in keys)
         {
-            Assert.Equal((key, (Door.Done, Text)), (key, await RunAsync(name, new Set(key, Text), null)));
-            Assert.Equal((key, Door.Bytes(Text.Bytes)), (key, (await RunAsync(name, new Get(key), Text)).Outcome));
+            Assert.Equal((key, (FrontEnd.Done, Text)), (key, await RunAsync(name, new Set(key, Text), null)));
+            Assert.Equal((key, FrontEnd.Bytes(Text.Bytes)), (key, (await RunAsync(name, new Get(key), Text)).Outcome));
         }
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Values_keep_their_bytes_and_their_media_types(string name)
     {
         var random = new byte[Limits.ValueBytes];
@@ -86,50 +87,52 @@ public sealed class DoorTests(DoorNode node)
         foreach (var value in values)
         {
             var stored = name == "Redis" ? KeyDraft.StringOf(value.Bytes) : value;
-            Assert.Equal((Door.Done, stored), await RunAsync(name, new Set("k", value), null));
-            Assert.Equal(Door.Bytes(value.Bytes), (await RunAsync(name, new Get("k"), value)).Outcome);
+            Assert.Equal((FrontEnd.Done, stored), await RunAsync(name, new Set("k", value), null));
+            Assert.Equal(FrontEnd.Bytes(value.Bytes), (await RunAsync(name, new Get("k"), value)).Outcome);
         }
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task An_overdue_key_is_absent_to_whatever_reads_or_keeps_its_value(string name)
     {
         (BatchOperation, string)[] cases =
         [
-            (new Get("k"), Door.Unmet), (new GetAndDelete("k"), Door.Unmet), (new Increment("k"), Door.Number(1)),
-            (new Append("k", Text), Door.Number(1)), (new Touch("k", TimeSpan.FromHours(1)), Door.Unmet),
-            (new Set("k", Text, IfAbsent), Door.Done),
+            (new Get("k"), FrontEnd.Unmet), (new GetAndDelete("k"), FrontEnd.Unmet),
+            (new Increment("k"), FrontEnd.Number(1)),
+            (new Append("k", Text), FrontEnd.Number(1)), (new Touch("k", TimeSpan.FromHours(1)), FrontEnd.Unmet),
+            (new Set("k", Text, IfAbsent), FrontEnd.Done),
         ];
         foreach (var (operation, outcome) in cases)
             Assert.Equal((operation, outcome), (operation, (await RunAsync(name, operation, Text, true)).Outcome));
     }
 
     /// <summary>The replica deletes the key within half a second, so one attempt may come too late to see it.</summary>
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Only_the_Redis_port_hides_it_from_a_delete_and_an_update(string name)
     {
         foreach (var operation in new BatchOperation[] { new Delete("k"), new Set("k", Text, IfExists) })
             if (name == "Redis")
                 for (var i = 0; i < 5; i++)
-                    Assert.Equal((Door.Unmet, null), await RunAsync(name, operation, Text, isOverdue: true));
+                    Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, operation, Text, isOverdue: true));
             else
                 await Poll.UntilAsync(
-                    "it finds the key", async () => (await RunAsync(name, operation, Text, true)).Outcome == Door.Done);
+                    "it finds the key",
+                    async () => (await RunAsync(name, operation, Text, true)).Outcome == FrontEnd.Done);
     }
 
-    [Theory, MemberData(nameof(Doors))]
-    public async Task No_door_takes_a_key_beyond_the_format_or_one_of_the_store(string name)
+    [Theory, MemberData(nameof(FrontEnds))]
+    public async Task No_front_end_takes_a_key_beyond_the_format_or_one_of_the_store(string name)
     {
         var longest = node.Open(name).Application is null ? Limits.KeyBytes : 900;
-        Assert.Equal(Door.Done, await node.Open(name).RunAsync(new Set(new('k', longest), Text)));
+        Assert.Equal(FrontEnd.Done, await node.Open(name).RunAsync(new Set(new('k', longest), Text)));
         foreach (var key in new[] { new('k', longest + 1), "", "_/tokens", "_/apps/shop/k", "_/new" })
-            Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Set(key, Text))));
+            Assert.Equal((key, FrontEnd.Refused), (key, await node.Open(name).RunAsync(new Set(key, Text))));
         foreach (var key in new[] { "_/tokens", "_/apps/shop/k" })
-            Assert.Equal((key, Door.Refused), (key, await node.Open(name).RunAsync(new Get(key))));
+            Assert.Equal((key, FrontEnd.Refused), (key, await node.Open(name).RunAsync(new Get(key))));
     }
 
     [Theory]
-    [InlineData(DoorNode.Limited, HealthStatus.Healthy), InlineData("revoked", HealthStatus.Unhealthy)]
+    [InlineData(FrontEndNode.Limited, HealthStatus.Healthy), InlineData("revoked", HealthStatus.Unhealthy)]
     public async Task The_health_check_of_a_client_needs_only_a_valid_token(string token, HealthStatus expected)
     {
         using var client = node.NewHttpClient(token);
@@ -138,7 +141,7 @@ public sealed class DoorTests(DoorNode node)
         Assert.Equal(expected, result.Status);
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task The_limits_of_the_node_apply_at_its_ports(string name)
     {
         var (limits, full) = (node.Engine.Options, Value.FromText("1234"));
@@ -146,13 +149,15 @@ public sealed class DoorTests(DoorNode node)
         (limits.MaxKeyBytes, limits.MaxValueBytes) = (2, 4);
         try
         {
-            Assert.Equal((Door.Done, full), await RunAsync(name, new Set("é", full), null));
+            Assert.Equal((FrontEnd.Done, full), await RunAsync(name, new Set("é", full), null));
             Assert.Equal(
-                applies ? (Door.Refused, null) : (Door.Done, full), await RunAsync(name, new Set("ké", full), null));
+                applies ? (FrontEnd.Refused, null) : (FrontEnd.Done, full),
+                await RunAsync(name, new Set("ké", full), null));
             Assert.Equal(
-                applies ? (Door.Refused, Text) : (Door.Done, beyond), await RunAsync(name, new Set("k", beyond), Text));
+                applies ? (FrontEnd.Refused, Text) : (FrontEnd.Done, beyond),
+                await RunAsync(name, new Set("k", beyond), Text));
             Assert.Equal(
-                applies ? (Door.Refused, full) : (Door.Number(5), beyond),
+                applies ? (FrontEnd.Refused, full) : (FrontEnd.Number(5), beyond),
                 await RunAsync(name, new Append("k", Text), full));
         }
         finally
@@ -161,7 +166,9 @@ public sealed class DoorTests(DoorNode node)
         }
     }
 
-    /// <summary>The doors inside Orleans have no tokens: a certificate, or the process itself, is the grant.</summary>
+    /// <summary>
+    /// The front ends inside Orleans have no tokens: a certificate, or the process itself, is the grant.
+    /// </summary>
     [Theory]
     [InlineData("HTTP"), InlineData("HTTP batch"), InlineData("Redis"), InlineData("kv")]
     public async Task A_token_allows_its_role_on_its_keys(string name)
@@ -173,18 +180,21 @@ public sealed class DoorTests(DoorNode node)
         ];
         foreach (var change in changes)
         {
-            Assert.Equal((Door.Forbidden, Text), await RunAsync(name, change("k"), Text, token: DoorNode.Reader));
-            Assert.Equal((Door.Forbidden, Text), await RunAsync(name, change("k"), Text, token: DoorNode.Limited));
+            Assert.Equal(
+                (FrontEnd.Forbidden, Text), await RunAsync(name, change("k"), Text, token: FrontEndNode.Reader));
+            Assert.Equal(
+                (FrontEnd.Forbidden, Text), await RunAsync(name, change("k"), Text, token: FrontEndNode.Limited));
             Assert.Equal(
                 await RunAsync(name, change("k"), Text),
-                await RunAsync(name, change("mine/k"), Text, token: DoorNode.Limited));
+                await RunAsync(name, change("mine/k"), Text, token: FrontEndNode.Limited));
         }
-        Assert.Equal((Door.Bytes(Text.Bytes), Text), await RunAsync(name, new Get("k"), Text, token: DoorNode.Reader));
-        Assert.Equal((Door.Forbidden, Text), await RunAsync(name, new Get("k"), Text, token: DoorNode.Limited));
+        Assert.Equal(
+            (FrontEnd.Bytes(Text.Bytes), Text), await RunAsync(name, new Get("k"), Text, token: FrontEndNode.Reader));
+        Assert.Equal((FrontEnd.Forbidden, Text), await RunAsync(name, new Get("k"), Text, token: FrontEndNode.Limited));
     }
 
     /// <summary>On a busy machine an attempt may itself outlast so short a deadline, and is then unknown.</summary>
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Without_a_majority_a_call_ends_by_its_deadline_as_not_carried_out(string name)
     {
         await RunAsync(name, new Get("k"), Text);
@@ -193,7 +203,7 @@ public sealed class DoorTests(DoorNode node)
         {
             foreach (var operation in new BatchOperation[] { new Get("k"), new Set("k", Value.FromText("new")) })
                 await Poll.UntilAsync("it is reported as not carried out", async () =>
-                    await node.Open(name).RunAsync(operation, TimeSpan.FromSeconds(0.2)) == Door.Unavailable);
+                    await node.Open(name).RunAsync(operation, TimeSpan.FromSeconds(0.2)) == FrontEnd.Unavailable);
         }
         finally
         {
@@ -214,7 +224,7 @@ public sealed class DoorTests(DoorNode node)
         };
         try
         {
-            var results = await ((ClientDoor)node.Open(name)).Client
+            var results = await ((ClientFrontEnd)node.Open(name)).Client
                 .BatchAsync([new Increment(name), new Increment(name), new Increment(name)], deadline);
             Assert.All(results.Skip(1), result => Assert.True(
                 result is BatchResult.Written(WriteResult.NotApplied), $"{result}"));
@@ -230,7 +240,7 @@ public sealed class DoorTests(DoorNode node)
 
     /// <returns>How it ended, and the value that the key has then.</returns>
     private async Task<(string Outcome, Value? After)> RunAsync(
-        string name, BatchOperation operation, Value? before, bool isOverdue = false, string token = DoorNode.Admin)
+        string name, BatchOperation operation, Value? before, bool isOverdue = false, string token = FrontEndNode.Admin)
     {
         var arrange = Change.Set(node.Engine.Ids.Next(), before!, expiresAt: isOverdue ? 1000 : 0);
         (await node.Store.Inner.ChangeAsync(Stored(name, operation.Key), arrange, default)).OrThrow(operation.Key);
@@ -241,6 +251,6 @@ public sealed class DoorTests(DoorNode node)
         (await node.Store.Inner.GetAsync(Stored(name, key), Consistency.Linearizable, default)).OrThrow();
 
     private Key Stored(string name, string key) => StoreEngine.Stored(
-        new(Grant.Everything("the test"), DoorRules.Default) { Application = node.Open(name).Application },
+        new(Grant.Everything("the test"), FrontEndRules.Default) { Application = node.Open(name).Application },
         Key.From(key));
 }

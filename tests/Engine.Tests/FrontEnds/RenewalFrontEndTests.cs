@@ -1,21 +1,21 @@
 using OrleansKv.Client;
 using OrleansKv.Grains;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>Watches that skip renewals, through the .NET clients and the store's grain (rule R156).</summary>
-[Collection(nameof(DoorNode)), Tier(2)]
-public sealed class RenewalDoorTests(DoorNode node)
+[Collection(nameof(FrontEndNode)), Tier(2)]
+public sealed class RenewalFrontEndTests(FrontEndNode node)
 {
     private static readonly TimeSpan Life = TimeSpan.FromHours(1);
 
-    public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded"];
+    public static TheoryData<string> FrontEnds => ["HTTP", "Orleans", "embedded"];
 
-    [Theory, MemberData(nameof(Doors))]
-    public async Task A_touch_is_left_out_and_another_value_or_type_is_not(string door)
+    [Theory, MemberData(nameof(FrontEnds))]
+    public async Task A_touch_is_left_out_and_another_value_or_type_is_not(string frontEnd)
     {
-        var client = ClientOf(door);
-        var prefix = $"services/{door}/";
+        var client = ClientOf(frontEnd);
+        var prefix = $"services/{frontEnd}/";
         await client.SetStringAsync(prefix + "a", "1");
         using var limit = new CancellationTokenSource(Poll.Patience);
         await using var puts = client.WatchAsync(prefix, new() { Snapshot = true, SkipRenewals = true })
@@ -39,9 +39,9 @@ public sealed class RenewalDoorTests(DoorNode node)
         }
     }
 
-    [Theory, MemberData(nameof(Doors))]
-    public void A_watch_of_histories_cannot_skip_renewals(string door) => Assert.Throws<ArgumentException>(
-        "options", () => ClientOf(door).WatchAsync("", new() { History = true, SkipRenewals = true }));
+    [Theory, MemberData(nameof(FrontEnds))]
+    public void A_watch_of_histories_cannot_skip_renewals(string frontEnd) => Assert.Throws<ArgumentException>(
+        "options", () => ClientOf(frontEnd).WatchAsync("", new() { History = true, SkipRenewals = true }));
 
     [Fact]
     public async Task A_value_whose_page_was_lost_does_not_count_as_delivered()
@@ -71,5 +71,5 @@ public sealed class RenewalDoorTests(DoorNode node)
         Assert.Contains(pages, page => page.Events is [{ Kind: WatchKind.Idle }] && page.NextWait > first.NextWait);
     }
 
-    private IKeyValueClient ClientOf(string door) => ((ClientDoor)node.Open(door)).Client;
+    private IKeyValueClient ClientOf(string frontEnd) => ((ClientFrontEnd)node.Open(frontEnd)).Client;
 }

@@ -1,19 +1,19 @@
 using OrleansKv.Client;
 using OrleansKv.Grains;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>Settled reads through the .NET clients, the store's grain and the Redis port (rule R168).</summary>
-[Collection(nameof(DoorNode))]
-public sealed class SettledDoorTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class SettledReadTests(FrontEndNode node)
 {
     private static readonly ReadOptions Settled = new() { Consistency = Consistency.Settled };
 
     [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
-    public async Task A_client_settles_a_key_without_changing_it(string door)
+    public async Task A_client_settles_a_key_without_changing_it(string frontEnd)
     {
-        var client = ((ClientDoor)node.Open(door)).Client;
-        var key = $"settled/{door}";
+        var client = ((ClientFrontEnd)node.Open(frontEnd)).Client;
+        var key = $"settled/{frontEnd}";
         var before = node.Store.SettledReads;
         Assert.IsType<ReadResult.Absent>(await client.TryGetAsync(key, Settled));
         var revision = await client.SetStringAsync(key, "v");
@@ -37,7 +37,7 @@ public sealed class SettledDoorTests(DoorNode node)
         var before = node.Store.SettledReads;
         const string Get = "GET settled/redis";
         await redis.AskAsync(
-            $"AUTH {DoorNode.Admin}", Get, Get, "GETEX settled/redis", Get, Get, "GETEX settled/redis EX 9");
+            $"AUTH {FrontEndNode.Admin}", Get, Get, "GETEX settled/redis", Get, Get, "GETEX settled/redis EX 9");
         Assert.Equal(before + 1, node.Store.SettledReads);
     }
 }

@@ -1,6 +1,6 @@
 using OrleansKv.Backups;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>The store of a replica, which a test can keep from reaching a majority.</summary>
 public sealed class GuardedStore(INodeStore inner) : INodeStore

@@ -1,13 +1,13 @@
 using OrleansKv.Client;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>
 /// A caller may block on a call, so no client may queue work to the caller's scheduler or synchronization context.
 /// These tests count such work instead of blocking, because a retry would hide the stall of a blocked attempt.
 /// </summary>
-[Collection(nameof(DoorNode))]
-public sealed class BlockedCallerTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class BlockedCallerTests(FrontEndNode node)
 {
     private interface ICaller
     {
@@ -31,7 +31,7 @@ public sealed class BlockedCallerTests(DoorNode node)
 
     private async Task CheckAsync(string name, Func<ICaller> newCaller)
     {
-        var client = ((ClientDoor)node.Open(name)).Client;
+        var client = ((ClientFrontEnd)node.Open(name)).Client;
         var key = $"blocked/{Guid.NewGuid():N}";
         var value = Value.FromText("text");
         var put = new BatchOperation.Set(key, value);

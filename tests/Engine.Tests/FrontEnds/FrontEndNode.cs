@@ -15,10 +15,12 @@ using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
-/// <summary>One real replica and its engine, with every door: HTTP and Redis with TLS and tokens, and a silo.</summary>
-public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
+/// <summary>
+/// One real replica and its engine, with every front end: HTTP and Redis with TLS and tokens, and a silo.
+/// </summary>
+public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
 {
     /// <summary>The secrets of the tokens.</summary>
     public const string Admin = "admin", Reader = "reader", Limited = "limited";
@@ -26,7 +28,7 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     private static readonly NodeId A = NodeId.Parse("A");
 
     private readonly TempFolder _folder = new();
-    private readonly Dictionary<(string, string), Door> _doors = [];
+    private readonly Dictionary<(string, string), FrontEnd> _frontEnds = [];
     private readonly NodeAddress _address = new(FreePorts.NextAddress(), FreePorts.NextAddress())
     {
         Redis = FreePorts.NextAddress(),
@@ -72,7 +74,7 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
 
     public async Task DisposeAsync()
     {
-        foreach (var door in _doors.Values) door.Dispose();
+        foreach (var frontEnd in _frontEnds.Values) frontEnd.Dispose();
         await _server.DisposeAsync();
         foreach (var host in new[] { _client, _silo })
         {
@@ -92,23 +94,23 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         RemoteCertificateValidationCallback = (_, remote, _, _) => remote is not null,
     });
 
-    /// <param name="name">One of <see cref="Door.Names"/>.</param>
-    /// <param name="token">Of no use at the doors inside Orleans.</param>
-    public Door Open(string name, string token = Admin)
+    /// <param name="name">One of <see cref="FrontEnd.Names"/>.</param>
+    /// <param name="token">Of no use at the front ends inside Orleans.</param>
+    public FrontEnd Open(string name, string token = Admin)
     {
-        if (_doors.TryGetValue((name, token), out var open)) return open;
+        if (_frontEnds.TryGetValue((name, token), out var open)) return open;
         var isBatch = name.EndsWith("batch", StringComparison.Ordinal);
-        return _doors[(name, token)] = name.Split(' ')[0] switch
+        return _frontEnds[(name, token)] = name.Split(' ')[0] switch
         {
-            "HTTP" => new ClientDoor(NewHttpClient(token), isBatch),
-            "Orleans" => new ClientDoor(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
-            "embedded" => new ClientDoor(
+            "HTTP" => new ClientFrontEnd(NewHttpClient(token), isBatch),
+            "Orleans" => new ClientFrontEnd(_client.Services.GetRequiredService<IKeyValueClient>(), isBatch),
+            "embedded" => new ClientFrontEnd(
                 new LocalClient(this, "shop", NullLogger.Instance, TimeProvider.System, new(1)), isBatch)
             {
                 Application = "shop",
             },
-            "Redis" => new RedisDoor(_address.Redis!, CaFile, token),
-            _ => new CommandDoor(Url, CaFile, token, _folder),
+            "Redis" => new RedisFrontEnd(_address.Redis!, CaFile, token),
+            _ => new CommandFrontEnd(Url, CaFile, token, _folder),
         };
     }
 
@@ -116,7 +118,7 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
 
     private async Task ServeAsync()
     {
-        TestCertificates.Create(_folder.Path, "doors");
+        TestCertificates.Create(_folder.Path, "engine");
         var certificate = X509Certificate2.CreateFromPemFile(_folder["A.crt"], _folder["A.key"]);
         _server = new(Engine)
         {
@@ -151,5 +153,5 @@ public sealed class DoorNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     }
 }
 
-[CollectionDefinition(nameof(DoorNode))]
-public sealed class DoorCollection : ICollectionFixture<DoorNode>;
+[CollectionDefinition(nameof(FrontEndNode))]
+public sealed class FrontEndCollection : ICollectionFixture<FrontEndNode>;

@@ -6,10 +6,10 @@ using OrleansKv.Client.Retrying;
 using StackExchange.Redis;
 using static OrleansKv.Client.BatchOperation;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
-/// <summary>A door as its usual client uses it. It reports outcomes in words that all doors share.</summary>
-public abstract class Door : IDisposable
+/// <summary>A front end as its usual client uses it. It reports outcomes in words that all front ends share.</summary>
+public abstract class FrontEnd : IDisposable
 {
     public const string Done = "done", Unmet = "absent, or the condition failed", Refused = "refused";
     public const string Forbidden = "forbidden", Unavailable = "unavailable";
@@ -44,7 +44,7 @@ public abstract class Door : IDisposable
 
     /// <returns>The new key, or why there is none.</returns>
     public virtual Task<string> PushAsync(string prefix, Value value, TimeSpan? timeToLive = null) =>
-        throw new NotSupportedException("The door has no sequences.");
+        throw new NotSupportedException("The front end has no sequences.");
 
     /// <returns>The list that was carried out with the outcome of each of its operations, or why none was.</returns>
     public virtual Task<string> RunAsync(Transaction transaction) => throw new NotSupportedException();
@@ -68,7 +68,7 @@ public abstract class Door : IDisposable
 }
 
 /// <summary>A .NET client; each operation is a call, or a batch of one.</summary>
-public sealed class ClientDoor(IKeyValueClient client, bool isBatch) : Door
+public sealed class ClientFrontEnd(IKeyValueClient client, bool isBatch) : FrontEnd
 {
     public IKeyValueClient Client => client;
 
@@ -127,7 +127,7 @@ public sealed class ClientDoor(IKeyValueClient client, bool isBatch) : Door
 }
 
 /// <summary>StackExchange.Redis. The port has no deadlines: a command ends by that of the store.</summary>
-public sealed class RedisDoor(string address, string caFile, string token) : Door
+public sealed class RedisFrontEnd(string address, string caFile, string token) : FrontEnd
 {
     private ConnectionMultiplexer? _connection;
 
@@ -214,7 +214,7 @@ public sealed class RedisDoor(string address, string caFile, string token) : Doo
 }
 
 /// <summary>kv, in this process.</summary>
-public sealed class CommandDoor(string server, string caFile, string token, TempFolder folder) : Door
+public sealed class CommandFrontEnd(string server, string caFile, string token, TempFolder folder) : FrontEnd
 {
     public override async Task<string> RunAsync(BatchOperation operation, TimeSpan? deadline = null)
     {

@@ -2,15 +2,15 @@ using System.Text;
 using OrleansKv.Client;
 using OrleansKv.Grains;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>Histories through the .NET clients and the key's grain.</summary>
-[Collection(nameof(DoorNode))]
-public sealed class HistoryDoorTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class HistoryFrontEndTests(FrontEndNode node)
 {
-    public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded"];
+    public static TheoryData<string> FrontEnds => ["HTTP", "Orleans", "embedded"];
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task A_history_has_every_kept_change_with_its_bytes_type_and_expiry(string name)
     {
         var (client, key) = (await KeepAsync(name, 3), $"{name}/a+b&c=%2F🌱#?");
@@ -34,7 +34,7 @@ public sealed class HistoryDoorTests(DoorNode node)
         Assert.Empty((await client.GetHistoryAsync($"{name}/none")).Revisions);
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task A_resumed_watch_delivers_the_kept_revisions_after_a_gap_for_the_others(string name)
     {
         var (client, key) = (await KeepAsync(name, 3), $"{name}/watched");
@@ -56,7 +56,7 @@ public sealed class HistoryDoorTests(DoorNode node)
     public async Task Each_command_of_a_Redis_pipeline_is_a_revision()
     {
         var client = await KeepAsync("HTTP", 9);
-        var redis = (RedisDoor)node.Open("Redis");
+        var redis = (RedisFrontEnd)node.Open("Redis");
         await redis.SetAllAsync("HTTP/pipelined", "1", "2", "3", "4", "5", "6");
         var history = await client.GetHistoryAsync("HTTP/pipelined");
         Assert.Equal("654321", string.Concat(history.Revisions.Select(kept => (char)kept.Value!.Bytes.Span[0])));
@@ -65,7 +65,7 @@ public sealed class HistoryDoorTests(DoorNode node)
     [Fact]
     public async Task A_token_reads_the_histories_of_its_own_keys_only()
     {
-        var limited = ((ClientDoor)node.Open("HTTP", DoorNode.Limited)).Client;
+        var limited = ((ClientFrontEnd)node.Open("HTTP", FrontEndNode.Limited)).Client;
         await limited.SetStringAsync("mine/k", "v");
         Assert.Single((await limited.GetHistoryAsync("mine/k")).Revisions);
         var refusal = await Assert.ThrowsAsync<RequestRefusedException>(() => limited.GetHistoryAsync("k"));
@@ -74,9 +74,10 @@ public sealed class HistoryDoorTests(DoorNode node)
 
     private async Task<IKeyValueClient> KeepAsync(string name, int count)
     {
-        var door = (ClientDoor)node.Open(name);
-        var admin = new Caller(Grant.Everything("the test"), DoorRules.Default) { Application = door.Application };
+        var frontEnd = (ClientFrontEnd)node.Open(name);
+        var admin =
+            new Caller(Grant.Everything("the test"), FrontEndRules.Default) { Application = frontEnd.Application };
         (await node.Engine.SetPolicyAsync(admin, new($"{name}/", count), default)).OrThrow().OrThrow(name);
-        return door.Client;
+        return frontEnd.Client;
     }
 }

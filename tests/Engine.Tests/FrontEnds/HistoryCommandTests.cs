@@ -1,11 +1,11 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>The commands of docs/history.md against a real replica.</summary>
-[Collection(nameof(DoorNode))]
-public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
+[Collection(nameof(FrontEndNode))]
+public sealed class HistoryCommandTests(FrontEndNode node) : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
 
@@ -154,7 +154,8 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
     }
 
     [Theory, InlineData("kv", 7), InlineData("Redis", 8)]
-    public async Task A_clear_of_an_application_drops_the_histories_that_a_purge_only_names(string door, int database)
+    public async Task A_clear_of_an_application_drops_the_histories_that_a_purge_only_names(
+        string frontEnd, int database)
     {
         var name = $"redis.db{database}";
         var own = $"--application {name}";
@@ -165,7 +166,9 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
         await FailsAsync("history purge --prefix * --yes", 0, name);
 
         await OkAsync($"set present secret {own}");
-        await (door == "kv" ? OkAsync($"clear --yes {own}") : ((RedisDoor)node.Open(door)).FlushAsync(database));
+        await (frontEnd == "kv"
+            ? OkAsync($"clear --yes {own}")
+            : ((RedisFrontEnd)node.Open(frontEnd)).FlushAsync(database));
         foreach (var key in new[] { "deleted", "present" })
             Assert.DoesNotContain("secret", await OkAsync($"history {key} {own}"));
         Assert.DoesNotContain(name, (await RunAsync("history purge --prefix * --yes")).Error);
@@ -177,7 +180,7 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
     {
         Assert.Empty((await RunAsync($"history keep {shorter[..3]} --count 4")).Error);
         var (command, before) = ($"history keep {shorter}", await OkAsync("history policies"));
-        Assert.Equal(1, (await ((CommandDoor)node.Open("kv")).RunAsync(command.Split(' '), typed: "n\n")).Code);
+        Assert.Equal(1, (await ((CommandFrontEnd)node.Open("kv")).RunAsync(command.Split(' '), typed: "n\n")).Code);
         Assert.Equal(before, await OkAsync("history policies"));
         await FailsAsync(command, 0, "This shortens the history");
         Assert.Empty((await RunAsync(command)).Error);
@@ -222,5 +225,5 @@ public sealed class HistoryCommandTests(DoorNode node) : IAsyncLifetime
     }
 
     private Task<(int Code, string Out, string Error)> RunAsync(string command) =>
-        ((CommandDoor)node.Open("kv")).RunAsync(command.Split(' '));
+        ((CommandFrontEnd)node.Open("kv")).RunAsync(command.Split(' '));
 }

@@ -1,20 +1,20 @@
 using OrleansKv.Client;
 using static OrleansKv.Client.BatchOperation;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
-/// <summary>Runs each transaction through every door of one node that has transactions in this form.</summary>
+/// <summary>Runs each transaction through every front end of one node that has transactions in this form.</summary>
 /// <remarks>docs/transactions.md.</remarks>
-[Collection(nameof(DoorNode))]
-public sealed class TransactionDoorTests(DoorNode node)
+[Collection(nameof(FrontEndNode))]
+public sealed class TransactionFrontEndTests(FrontEndNode node)
 {
     private static readonly Value Seven = Value.FromText("7"), Word = Value.FromText("word");
 
     public static TheoryData<string> Clients => ["HTTP", "Orleans", "embedded"];
 
-    public static TheoryData<string> Doors => ["HTTP", "Orleans", "embedded", "kv"];
+    public static TheoryData<string> FrontEnds => ["HTTP", "Orleans", "embedded", "kv"];
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Every_operation_has_the_outcome_that_it_has_alone_and_a_failure_undoes_the_others(string name)
     {
         foreach (var given in OperationCases.All)
@@ -22,7 +22,7 @@ public sealed class TransactionDoorTests(DoorNode node)
             var operation = given.Spelling.Operation;
             await ArrangeAsync(name, (operation.Key, given.Before), ("other", null));
             var outcome = await node.Open(name).RunAsync(new Transaction().Then(new Set("other", Word), operation));
-            var alone = Door.Of(operation, given.Result);
+            var alone = FrontEnd.Of(operation, given.Result);
             var isCarriedOut = given.Result is WriteResult.Committed
                 || operation is Delete(_, null) or GetAndDelete(_, null);
             Assert.Equal(
@@ -31,7 +31,7 @@ public sealed class TransactionDoorTests(DoorNode node)
         }
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task The_first_list_is_carried_out_only_if_every_comparison_holds(string name)
     {
         var revision = await ArrangeAsync(name, ("none", null), ("a", Seven));
@@ -50,7 +50,7 @@ public sealed class TransactionDoorTests(DoorNode node)
             var transaction = new Transaction().If("a", Condition.Exists).If(key, condition)
                 .Then(new Set("branch", Seven)).Else(new Set("branch", Word), new Get("a"));
             Assert.Equal(
-                (condition, holds ? "then: done" : $"else: done; {Door.Bytes(Seven.Bytes)}", holds ? Seven : Word),
+                (condition, holds ? "then: done" : $"else: done; {FrontEnd.Bytes(Seven.Bytes)}", holds ? Seven : Word),
                 (condition, await node.Open(name).RunAsync(transaction), await ValueAsync(name, "branch")));
         }
     }
@@ -69,26 +69,27 @@ public sealed class TransactionDoorTests(DoorNode node)
     public async Task A_bound_guards_one_change_too_and_makes_up_no_key(string name)
     {
         await ArrangeAsync(name, ("used", null));
-        var (door, quota) = (node.Open(name), new WriteOptions { Condition = Condition.AtMost(1) });
-        Assert.Equal(Door.Unmet, await door.RunAsync(new Delete("used", quota)));
-        foreach (var outcome in new[] { Door.Number(1), Door.Number(2), Door.Unmet })
-            Assert.Equal(outcome, await door.RunAsync(new Increment("used", 1, quota)));
+        var (frontEnd, quota) = (node.Open(name), new WriteOptions { Condition = Condition.AtMost(1) });
+        Assert.Equal(FrontEnd.Unmet, await frontEnd.RunAsync(new Delete("used", quota)));
+        foreach (var outcome in new[] { FrontEnd.Number(1), FrontEnd.Number(2), FrontEnd.Unmet })
+            Assert.Equal(outcome, await frontEnd.RunAsync(new Increment("used", 1, quota)));
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Operations_see_those_before_them_and_only_a_plain_delete_may_find_nothing(string name)
     {
         await ArrangeAsync(name, ("a", null));
         var steps = new Transaction().Then(new Delete("a"), new Get("a"), new Set("a", Seven), new Increment("a", 2));
         Assert.Equal(
-            $"then: {Door.Unmet}; {Door.Unmet}; done; {Door.Number(9)}", await node.Open(name).RunAsync(steps));
+            $"then: {FrontEnd.Unmet}; {FrontEnd.Unmet}; done; {FrontEnd.Number(9)}",
+            await node.Open(name).RunAsync(steps));
 
         var strict = new Transaction().Then(new Delete("a"), new Delete("a", WriteOptions.IfExists));
-        Assert.Equal(Door.Unmet, await node.Open(name).RunAsync(strict));
+        Assert.Equal(FrontEnd.Unmet, await node.Open(name).RunAsync(strict));
         Assert.NotNull(await ValueAsync(name, "a"));
     }
 
-    [Theory, MemberData(nameof(Doors))]
+    [Theory, MemberData(nameof(FrontEnds))]
     public async Task Past_a_limit_or_with_a_key_of_the_store_nothing_is_written(string name)
     {
         await ArrangeAsync(name, ("a", null));
@@ -100,7 +101,8 @@ public sealed class TransactionDoorTests(DoorNode node)
         ];
         foreach (var more in refused)
             Assert.Equal(
-                Door.Refused, await node.Open(name).RunAsync(new Transaction().Then(new Set("a", Word)).Then(more)));
+                FrontEnd.Refused,
+                await node.Open(name).RunAsync(new Transaction().Then(new Set("a", Word)).Then(more)));
         Assert.Null(await ValueAsync(name, "a"));
     }
 
@@ -109,16 +111,16 @@ public sealed class TransactionDoorTests(DoorNode node)
     public async Task A_token_must_allow_every_key_also_in_the_list_that_is_not_carried_out(string name)
     {
         await ArrangeAsync(name, ("mine/a", null), ("a", null));
-        var (limited, reader) = (node.Open(name, DoorNode.Limited), node.Open(name, DoorNode.Reader));
+        var (limited, reader) = (node.Open(name, FrontEndNode.Limited), node.Open(name, FrontEndNode.Reader));
         static Transaction Own() => new Transaction().Then(new Set("mine/a", Word));
         Transaction[] forbidden =
             [Own().If("a", Condition.Absent), Own().Then(new Get("a")), Own().Else(new Delete("a"))];
-        foreach (var transaction in forbidden) Assert.Equal(Door.Forbidden, await limited.RunAsync(transaction));
-        Assert.Equal(Door.Forbidden, await reader.RunAsync(new Transaction().Else(new Delete("a"))));
+        foreach (var transaction in forbidden) Assert.Equal(FrontEnd.Forbidden, await limited.RunAsync(transaction));
+        Assert.Equal(FrontEnd.Forbidden, await reader.RunAsync(new Transaction().Else(new Delete("a"))));
         Assert.Null(await ValueAsync(name, "mine/a"));
 
         Assert.Equal("then: done", await limited.RunAsync(Own()));
-        Assert.Equal($"then: {Door.Unmet}", await reader.RunAsync(new Transaction().Then(new Get("a"))));
+        Assert.Equal($"then: {FrontEnd.Unmet}", await reader.RunAsync(new Transaction().Then(new Get("a"))));
     }
 
     [Theory, MemberData(nameof(Clients))]
@@ -161,7 +163,7 @@ public sealed class TransactionDoorTests(DoorNode node)
     [Fact]
     public async Task Of_takes_that_are_repeated_at_the_same_time_each_gets_one_entry_of_its_own()
     {
-        var caller = new Caller(new("worker", Role.Write, ["jobs/"]), DoorRules.Default);
+        var caller = new Caller(new("worker", Role.Write, ["jobs/"]), FrontEndRules.Default);
         string[] jobs = [.. Enumerable.Range(0, 6).Select(i => $"jobs/{i}")];
         await ArrangeAsync("HTTP", [.. jobs.Select(job => (job, (Value?)Word))]);
         var taken = await Task.WhenAll(Enumerable.Range(0, 12).Select(i => TakeAsync($"{i % 4}")));
@@ -178,7 +180,7 @@ public sealed class TransactionDoorTests(DoorNode node)
         }
     }
 
-    private IKeyValueClient ClientOf(string name) => ((ClientDoor)node.Open(name)).Client;
+    private IKeyValueClient ClientOf(string name) => ((ClientFrontEnd)node.Open(name)).Client;
 
     /// <returns>The revision of the last key.</returns>
     private async Task<long> ArrangeAsync(string name, params (string Key, Value? Value)[] entries)
@@ -196,6 +198,6 @@ public sealed class TransactionDoorTests(DoorNode node)
         (await node.Store.Inner.GetAsync(Stored(name, key), Consistency.Linearizable, default)).OrThrow()?.Value;
 
     private Key Stored(string name, string key) => StoreEngine.Stored(
-        new(Grant.Everything("the test"), DoorRules.Default) { Application = node.Open(name).Application },
+        new(Grant.Everything("the test"), FrontEndRules.Default) { Application = node.Open(name).Application },
         Key.From(key));
 }

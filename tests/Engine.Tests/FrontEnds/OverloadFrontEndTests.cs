@@ -1,10 +1,10 @@
 using OrleansKv.Client;
 
-namespace OrleansKv.Engine.Tests.Doors;
+namespace OrleansKv.Engine.Tests.FrontEnds;
 
-/// <summary>Every door is subject to the node's limits. docs/retries.md, Overload.</summary>
-[Collection(nameof(DoorNode))]
-public sealed class OverloadDoorTests(DoorNode node) : IDisposable
+/// <summary>Every front end is subject to the node's limits. docs/retries.md, Overload.</summary>
+[Collection(nameof(FrontEndNode))]
+public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
 {
     private static readonly Value Text = Value.FromText("v");
 
@@ -15,10 +15,10 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
     public void Dispose() => EndOverload();
 
     [Theory, InlineData("HTTP"), InlineData("Orleans")]
-    public async Task A_full_node_renews_locks_refuses_all_else_and_serves_it_afterward(string door)
+    public async Task A_full_node_renews_locks_refuses_all_else_and_serves_it_afterward(string frontEnd)
     {
-        var client = ClientOf(door);
-        var key = $"overload/{door}";
+        var client = ClientOf(frontEnd);
+        var key = $"overload/{frontEnd}";
         var holder = $"locks/{key}/holder";
         var revision = await client.SetStringAsync(holder, "me");
         await FillAsync();
@@ -40,25 +40,26 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
     }
 
     [Theory, Tier(2), InlineData("HTTP"), InlineData("Orleans"), InlineData("Redis")]
-    public async Task A_change_that_is_refused_until_its_deadline_is_not_applied(string door)
+    public async Task A_change_that_is_refused_until_its_deadline_is_not_applied(string frontEnd)
     {
-        var set = new BatchOperation.Set($"refused/{door}", Text);
+        var set = new BatchOperation.Set($"refused/{frontEnd}", Text);
         // After a stall of the process, the node refuses changes for 2 s (rule R17), and Redis clients do not retry.
-        await Poll.UntilAsync("the node takes changes", async () => await node.Open(door).RunAsync(set) == Door.Done);
+        await Poll.UntilAsync(
+            "the node takes changes", async () => await node.Open(frontEnd).RunAsync(set) == FrontEnd.Done);
         var refused = Admission.Refused;
         await FillAsync();
-        Assert.Equal(Door.Unavailable, await node.Open(door).RunAsync(set, TimeSpan.FromSeconds(3)));
+        Assert.Equal(FrontEnd.Unavailable, await node.Open(frontEnd).RunAsync(set, TimeSpan.FromSeconds(3)));
         Assert.True(Admission.Refused > refused);
     }
 
     [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
-    public async Task A_node_without_free_memory_serves_a_large_membership_table(string door)
+    public async Task A_node_without_free_memory_serves_a_large_membership_table(string frontEnd)
     {
         var table = new string('m', 30_000);
         _others.Add(Admission.TryEnter(null)!);
         _others[0].Take(node.Engine.Options.MaxRequestBytes);
-        await ClientOf(door).SetStringAsync($"cluster/{door}/members", table);
-        Assert.Equal(table, await ClientOf(door).GetStringAsync($"cluster/{door}/members"));
+        await ClientOf(frontEnd).SetStringAsync($"cluster/{frontEnd}/members", table);
+        Assert.Equal(table, await ClientOf(frontEnd).GetStringAsync($"cluster/{frontEnd}/members"));
     }
 
     [Fact]
@@ -94,7 +95,7 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
         var work = new TaskCompletionSource();
         node.Store.BeforeNextChange = () => work.Task;
         using var impatient = new CancellationTokenSource();
-        var calls = new AdmittedCalls(node.Engine, new(Grant.Everything("the test"), DoorRules.Default));
+        var calls = new AdmittedCalls(node.Engine, new(Grant.Everything("the test"), FrontEndRules.Default));
         var change = calls.ChangeAsync(Key.From("canceled"), Change.Set(default, Text), impatient.Token).AsTask();
         await impatient.CancelAsync();
         work.SetResult();
@@ -117,7 +118,7 @@ public sealed class OverloadDoorTests(DoorNode node) : IDisposable
         Assert.InRange(Admission.Bytes, 0, EngineLimits.SmallValue);
     }
 
-    private IKeyValueClient ClientOf(string door) => ((ClientDoor)node.Open(door)).Client;
+    private IKeyValueClient ClientOf(string frontEnd) => ((ClientFrontEnd)node.Open(frontEnd)).Client;
 
     /// <summary>Takes every place for requests, including the reserve for clients that have few.</summary>
     private async Task FillAsync()
