@@ -75,7 +75,7 @@ internal static class StrandedMutants
         Wrong("a node serves before it has finished its clear", "ARestartFinishesAClearFirst",
             new Edit(typeof(BackgroundWork), "BackgroundWork", "_settler.CheckForInterruptedClear();", "")),
         Wrong("a ready node rejects a put while it finishes its clear", "AReadyNodeDelaysAPutUntilItsClearIsFinished",
-            new Edit(typeof(ChangeGate), "WaitForClearAsync", "if (!MustFinishClear)", "if (MustFinishClear)")),
+            new Edit(typeof(ChangeGate), "WaitForClearAsync", "while (MustFinishClear", "while (!MustFinishClear")),
         Wrong("a cancel succeeds without a write", "ACanceledExchangeStaysCanceled", new Edit(
             typeof(VoterChanges), "CancelAsync", "await ConfirmUnchangedAsync(mine)", "new(mine.Current, true)")),
         Wrong("an existing voter is added without a write", "AVoterThatWasAddedAgainStays",
