@@ -8,7 +8,8 @@ public sealed class Batch
 {
     /// <summary>
     /// The byte budget for an entry's value, recent changes and history together: the largest value, plus room for the
-    /// ids. So keeping earlier values never makes a message or a record much longer (rules R18 and R130).
+    /// operation ids. With this limit, keeping earlier values never makes a message or a record much longer (rules R18
+    /// and R130).
     /// </summary>
     internal const int EntryBytes = Limits.ValueBytes + 2048;
 
@@ -34,7 +35,7 @@ public sealed class Batch
     private readonly int _remembered;
 
     /// <inheritdoc cref="Apply"/>
-    /// <param name="size">About how many operations will be added.</param>
+    /// <param name="size">The expected number of operations, used as the initial capacity.</param>
     internal Batch(Entry start, int remembered, int size)
     {
         Entry = start;
@@ -50,7 +51,8 @@ public sealed class Batch
     internal long Counter { get; init; }
 
     /// <summary>
-    /// This node's memory of operation ids that no longer fit into their entries (rules R108 and R125); null: none.
+    /// This node's cache of operation ids that no longer fit into their entries (rules R108 and R125); null if there is
+    /// no cache.
     /// </summary>
     internal DroppedIds? DroppedIds { get; init; }
 
@@ -68,7 +70,9 @@ public sealed class Batch
     /// <summary>Whether operations were left out because the entry is locked (rule R95).</summary>
     internal bool HasWaiters { get; private set; }
 
-    /// <summary>The lock that the oldest waiting transaction asks for; null if no transaction waits.</summary>
+    /// <summary>
+    /// The lock that the oldest waiting transaction has requested; null if no transaction is waiting.
+    /// </summary>
     internal KeyLock? OldestWaiter { get; private set; }
 
     public IReadOnlyList<(Proposal Proposal, WriteResult Result, long Revision)> Items => _items;
@@ -103,7 +107,7 @@ public sealed class Batch
     }
 
     /// <summary>Decides a proposal on the current entry, and adds it to the batch with its result.</summary>
-    /// <returns>False if it has to wait for a lock.</returns>
+    /// <returns>False if the proposal was left out, because it has to wait for a transaction lock.</returns>
     internal bool Add(Proposal proposal)
     {
         if (proposal.CountsAsChange || proposal.Command is LockStep.Take) LowerFutureTimes();
@@ -135,7 +139,8 @@ public sealed class Batch
     private WriteResult OutsideFence => new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult();
 
     /// <summary>
-    /// Corrects times that a fast clock has left in the entry, before a retry is judged by them (rule R151).
+    /// Corrects future timestamps that a fast clock has left in the entry, before they are used to judge a retry
+    /// (rule R151).
     /// </summary>
     private void LowerFutureTimes()
     {
@@ -162,7 +167,8 @@ public sealed class Batch
     {
         if (Entry.Revision >= floor) return (Unaltered, null);
 
-        // A committed write applies only at the revision that was locked. Raising that would lose the write (rule R93).
+        // A transaction's write applies only at the revision that it locked, so raising the revision now would lose
+        // that write (rule R93).
         if (Entry.Lock is not null) return (Waits, null);
 
         // Clients know the revision of a value, so it must not change without a write.
@@ -171,12 +177,13 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Locks the key for a transaction. The revision stays, except that a key without an entry gets a tombstone at the
-    /// next one (rule R89).
+    /// Locks the key for a transaction. The revision does not change, except that a key without an entry gets a
+    /// tombstone at the next revision (rule R89).
     /// </summary>
     private (WriteResult Result, Entry? After) Take(LockStep.Take take)
     {
-        // A repeated request finds its own lock. Any other execution must wait, or both would decide on one value.
+        // A repeated request finds its own lock. Any other execution must wait, or two transactions would decide on the
+        // same value.
         if (Entry.Lock is { } held) return (held.Execution == take.Lock.Execution ? Unaltered : Waits, null);
 
         // An expired value is deleted first, or the transaction would read it as present.
@@ -186,7 +193,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Ends a lock, and applies its write if the key still has the revision that was locked (rule R93).
+    /// Releases a transaction lock, and applies the transaction's write if the key still has the revision that was
+    /// locked (rule R93).
     /// </summary>
     private (WriteResult Result, Entry? After) Release(LockStep.Release release)
     {
@@ -200,8 +208,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Replaces the history with a shorter one, without changing the key's revision. Waits for a lock, whose write may
-    /// add a value to the history (rule R135).
+    /// Replaces the history with a shorter one, without changing the key's revision. A locked key must wait, because
+    /// the transaction's write may add a value to the history (rule R135).
     /// </summary>
     private (WriteResult Result, Entry? After) Trim(EntryHistory? history)
     {
@@ -209,7 +217,10 @@ public sealed class Batch
         return (Unaltered, ReferenceEquals(history, Entry.History) ? null : Entry with { History = history });
     }
 
-    /// <summary>Answers with the change's result if the entry has its id, and otherwise with a fence report.</summary>
+    /// <summary>
+    /// Returns the change's result if the entry has its id. Otherwise returns a <c>FenceReport</c>, from which the
+    /// sender works out whether the change can have been applied.
+    /// </summary>
     private WriteResult LookUp(OutcomeLookup lookup) =>
         Entry.Find(lookup.Id) is { } found && found.IsOf(lookup.Id, lookup.Fingerprint)
             ? found.Result ?? Forgotten
@@ -223,8 +234,8 @@ public sealed class Batch
         if (proposal.WasSent && Entry.Since >= proposal.LowestRevision) return (Forgotten, null);
         if (Entry.Lock is not null) return (Waits, null);
 
-        // The expiry may come from a row that was never chosen, or from a lease that was renewed since. Only the very
-        // time that was found overdue proves that this value has expired.
+        // The expiry time may come from a row that was never chosen, or the key may have been renewed since. So the
+        // value is deleted only if it still has exactly the expiry that was found to have passed.
         if (Entry.IsTombstone || Entry.ExpiresAt != expiry.Overdue.Milliseconds)
             return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
         var applied = new AppliedChange(expiry.Id, Entry.Revision + 1, false, 0, null, expiry.LastSentBy.Milliseconds);
@@ -233,8 +244,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Decides one change, and returns its result with the new entry, if any. The guards are in order: a change is
-    /// judged by its condition only once it is certain that no attempt of it was applied.
+    /// Decides one change, and returns its result with the new entry, if any. The order of the checks matters: the
+    /// change's condition is evaluated only once it is certain that no attempt of the change was applied.
     /// </summary>
     private (WriteResult Result, Entry? After) Decide(Proposal proposal, ChangeAttempt attempt)
     {
@@ -262,19 +273,22 @@ public sealed class Batch
         // fails must wait (rule R95), and it waits at the owner, where the release arrives (rule R110).
         if (Entry.Lock is not null) return (attempt.BypassesOwner ? AskOwner : Waits, null);
 
-        // The key has seen a retry or a clear that the change's version of the log lacks. This could be the delayed
-        // first attempt of that retry, so it must be looked up again (rules R105 and R106).
+        // The entry reflects a retry or a clear that is newer than the retry log in which this change was looked up.
+        // The change could be the delayed first attempt of that retry, so it must be looked up again (rules R105 and
+        // R106).
         if (attempt.Log?.IsBehind(Entry) is true) return (LogIsBehind, null);
 
-        // The time may have stepped while the retry waited here, so its node has to check its date again (rule R148).
+        // The clocks may have jumped while the retry waited here, so its node must recheck when the first attempt was
+        // sent (rule R148).
         if (Clock?.MayBeMisdated(change) is true) return (LogIsBehind, null);
 
         // The entry has lost ids that are newer than this retry's first attempt, so a missing id proves nothing.
         // Without other proof, applying the retry could apply the change twice (rules R60 and R108).
         if (attempt.MayBeDroppedBy(Entry) && !IsRuledOut(attempt)) return (Forgotten, null);
 
-        // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
-        // A failure on an overdue value is marked, because the batch may end with another entry (rule R25).
+        // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail. If
+        // the value has expired, the result says so, because the caller sees only the batch's final entry, which may no
+        // longer hold that value (rule R25).
         if (!change.Condition.Holds(Entry))
             return (
                 new WriteResult.ConditionFailed(Entry.RevisionOfValue) { IsOverdue = attempt.FindsOverdue(Entry) },
@@ -288,8 +302,8 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Finds the result of an earlier attempt whose id has left the entry, before or during this batch (rule R125).
-    /// Null if none is found, which does not prove that there was none.
+    /// Finds the result of an earlier attempt whose id was dropped from the entry, before or during this batch
+    /// (rule R125). Null if no result is found, which does not prove that no attempt was applied.
     /// </summary>
     private WriteResult? Dropped(ChangeAttempt attempt)
     {
@@ -301,8 +315,9 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Whether no other attempt was applied, although the ids of the entry do not reach back far enough (rule R108).
-    /// A busy key moves on while the replicas are asked, so the revisions since then are looked up here.
+    /// Whether it is certain that no other attempt was applied, although the entry's ids do not reach back far enough
+    /// to show it (rule R108). A busy key keeps changing while the replicas are searched for the id, so this method
+    /// checks the revisions written since that search.
     /// </summary>
     private bool IsRuledOut(ChangeAttempt attempt)
     {
@@ -333,7 +348,8 @@ public sealed class Batch
             return (new WriteResult.ConditionFailed(null), null);
         var revision = Entry.Revision + 1;
 
-        // The sender searches for this id only back to the mark of its fence, and would miss an earlier time (R68).
+        // After a lost response, the sender searches for this id only back to the time in its fence. It would miss an
+        // id that was recorded with an earlier time (rule R68).
         var time = Math.Max(attempt.LastSentBy.Milliseconds, attempt.Fence?.Mark.Milliseconds ?? 0);
         var applied = new AppliedChange(change.Id, revision, Entry.IsTombstone, change.Fingerprint, update.Number, time)
         {
@@ -381,8 +397,9 @@ public sealed class Batch
     }
 
     /// <summary>
-    /// Adds a change to the entry's recent changes, and drops the oldest if the list is full. The returned horizon then
-    /// rises to the dropped change's revision (rule R15) and time (rule R60).
+    /// Adds a change to the entry's recent changes, and drops the oldest if the list is full. The returned horizon,
+    /// which says how far back the list reaches, then rises to the dropped change's revision (rule R15) and time
+    /// (rule R60).
     /// </summary>
     private (AppliedChanges Kept, IdHorizon Horizon) Remember(Entry before, AppliedChange applied)
     {

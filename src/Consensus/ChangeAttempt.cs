@@ -3,7 +3,10 @@ namespace OrleansKv.Consensus;
 /// <summary>One attempt at a client's change or transaction, with what the proposing node knows about it.</summary>
 public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.SentBy), Change.HistoryLoss)
 {
-    /// <summary>The fence of the <see cref="Dispatch"/> that carried the change; null: no limit.</summary>
+    /// <summary>
+    /// Limits the ballots under which this attempt may be applied; null: no limit. It comes from the
+    /// <see cref="Dispatch"/> that carried the change.
+    /// </summary>
     public Fence? Fence { get; init; }
 
     /// <summary>
@@ -15,7 +18,9 @@ public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.Sent
     /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
     internal UnixTime ProposedAt { get; init; } = new(Change.AsOf);
 
-    /// <summary>The version of the retry log in which the change was looked up (rule R105); null: it was not.</summary>
+    /// <summary>
+    /// The version of the retry log in which the change was looked up (rule R105); null if it was not looked up.
+    /// </summary>
     internal LogVersion? Log { get; init; }
 
     /// <summary>The revision up to which no attempt of this retry was applied (rule R108); 0: not known.</summary>

@@ -6,25 +6,29 @@ public static class ChangeRules
     /// <summary>Whether the condition holds for the current entry.</summary>
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
-    /// <summary>Whether the change builds on an overdue value, which must expire first (rule R19).</summary>
+    /// <summary>
+    /// Whether the change depends on a current value that has expired. That value must be deleted first (rule R19).
+    /// </summary>
     public static bool BuildsOnOverdueValue(this ChangeAttempt attempt, Entry entry) =>
         attempt.Change.BuildsOnValue && attempt.FindsOverdue(entry);
 
-    /// <summary>Whether the value was overdue when the change was proposed. False without that time.</summary>
+    /// <summary>
+    /// Whether the value had expired when the change was proposed. False if the attempt carries no proposal time.
+    /// </summary>
     internal static bool FindsOverdue(this ChangeAttempt attempt, Entry entry) =>
         !attempt.ProposedAt.IsNone && entry.IsOverdue(attempt.ProposedAt.Milliseconds);
 
     /// <summary>
-    /// Whether a change was refused because of an overdue value. If a later change of the same batch replaced that
-    /// value, nothing is left to expire and the change is judged again.
+    /// Whether a change was rejected because the key's value had expired. If a later change in the same batch replaced
+    /// that value, nothing is left to delete, and the change is simply proposed again.
     /// </summary>
     public static bool MetOverdue(this WriteResult result) => result is WriteResult.ConditionFailed { IsOverdue: true };
 
     /// <summary>Computes the value, the expiry and the result that a change produces.</summary>
-    /// <param name="entry">The condition of the change holds for it, and its value is not overdue.</param>
+    /// <param name="entry">The current entry. It must meet the change's condition, and must not have expired.</param>
     internal static Update Apply(Change change, Entry entry) => change.Kind switch
     {
-        // A bound can hold for an absent key.
+        // An AtLeast or AtMost condition counts an absent key as 0, so it can hold although the key is missing.
         _ when change.Condition.IsBound && change.Operation.NeedsKey && entry.IsTombstone =>
             Update.Refuse(new WriteResult.ConditionFailed(null)),
         ChangeKind.Write => new(change.Value, change.Expiry),
@@ -78,7 +82,7 @@ public static class ChangeRules
 
 /// <summary>The value and the expiry that a change writes, and what it returns to its client (rule R18).</summary>
 /// <param name="Value">Null: the key is deleted.</param>
-/// <param name="Refusal">Not null: nothing is changed.</param>
+/// <param name="Refusal">Why the change is rejected; null if it is applied.</param>
 internal readonly record struct Update(
     Value? Value, UnixTime Expiry, long? Number = null, Value? Returned = null, WriteResult? Refusal = null)
 {

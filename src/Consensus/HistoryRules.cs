@@ -1,20 +1,21 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>
-/// What changes, policies and time do to the history of an entry: docs/internals/protocol/history.md.
+/// Computes how writes, history policies and the passage of time change an entry's history
+/// (docs/internals/protocol/history.md).
 /// </summary>
 internal static class HistoryRules
 {
     /// <summary>
-    /// The newer of the offered policy and the entry's own, so that a stale node does not trim by a policy that was
-    /// replaced (rule R131).
+    /// Returns the newer of the caller's history policy and the one stored in the entry, so that a node with an
+    /// outdated policy does not trim by it (rule R131).
     /// </summary>
     public static HistoryRule? RuleOf(Entry entry, HistoryRule? offered) =>
         entry.History?.Rule is { } met && !(offered?.Version >= met.Version) ? met : offered;
 
     /// <summary>Returns the key's history after a change, with the replaced revision added (rule R130).</summary>
-    /// <param name="drops">If not none, the change keeps nothing, for this reason (rule R135).</param>
-    /// <param name="room">The bytes that the value and the ids leave.</param>
+    /// <param name="drops">Why the change discards all earlier revisions; None if it keeps them (rule R135).</param>
+    /// <param name="room">The bytes left for the history, after the entry's value and operation ids.</param>
     /// <returns>Null if no policy covers the key.</returns>
     public static EntryHistory? Next(
         Entry before, AppliedChange change, HistoryRule? offered, HistoryCut drops, int room, IProposerClock? clock)
@@ -22,8 +23,8 @@ internal static class HistoryRules
         if (RuleOf(before, offered) is not { Keeps: true } rule) return null;
         var stamp = RevisionStamp.Of(change);
         if (Of(before) is not { } old) return new(stamp, PastRevisions.None) { Rule = rule };
-        // A clock that is behind must not make the predecessor look old, or it would be trimmed. So times fall only
-        // once the earlier one is known to be wrong (rule R152).
+        // A slow clock must not make the previous revision look old, or it would be trimmed early. So a timestamp goes
+        // backward only if the previous timestamp is known to be wrong (rule R152).
         if (stamp.Time < old.Current.Time)
             stamp = stamp with { Time = clock?.CorrectionOf(old.Current.Time) ?? old.Current.Time };
         if (drops != HistoryCut.None)
@@ -52,8 +53,8 @@ internal static class HistoryRules
         : restored;
 
     /// <summary>The history without the revisions that its policy no longer allows (rule R134).</summary>
-    /// <param name="now">The earliest time of the store, in Unix milliseconds.</param>
-    /// <returns>The history of the entry itself if it loses nothing; null if no policy covers the key.</returns>
+    /// <param name="now">A lower bound for the current time, in Unix milliseconds.</param>
+    /// <returns>The entry's own history if nothing is removed; null if no policy covers the key.</returns>
     public static EntryHistory? Trimmed(Entry entry, HistoryRule? offered, long now)
     {
         if (entry.History is not { } history || RuleOf(entry, offered) is not { Keeps: true } rule) return null;
@@ -85,7 +86,8 @@ internal static class HistoryRules
     }
 
     /// <summary>
-    /// The history that a reader may see of a chosen entry: only what the policy still allows (rule R133).
+    /// Returns the part of a chosen entry's history that a reader may see: the revisions that the policy still allows
+    /// (rule R133).
     /// </summary>
     /// <returns>Null if no change of the key is known.</returns>
     public static EntryHistory? Visible(Entry entry, HistoryRule? offered, long now) =>
@@ -116,7 +118,7 @@ internal static class HistoryRules
     /// Computes when the oldest revision expires. Its age counts from when it was replaced, because a value that was
     /// written last year may have been current until today.
     /// </summary>
-    /// <returns>When the oldest revision is overdue; null: never.</returns>
+    /// <returns>Unix milliseconds; null if the revision never expires.</returns>
     private static long? OverdueAt(EntryHistory history, HistoryRule rule, bool isDeleted) =>
         history.Past.Count == 0 ? null
         : rule.Age > 0 ? history.OldestReplacedAt + rule.Age

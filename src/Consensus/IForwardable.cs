@@ -1,6 +1,8 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>A request about a client's change that a node may send to the owner of the key.</summary>
+/// <summary>
+/// A request that a node may send to the owner of a key: a client's change, or a lookup of its outcome.
+/// </summary>
 public interface IForwardable
 {
     Fence? Fence { get; }
@@ -11,7 +13,7 @@ public interface IForwardable
 public sealed record Dispatch(Change Change, Fence? Fence = null) : IForwardable;
 
 /// <summary>
-/// Asks whether a dispatch was applied. The lookup runs under a ballot above the dispatch's fence, which closes the
-/// fence: the dispatch cannot be applied afterward (rule R69).
+/// Asks whether a forwarded change (a dispatch) was applied. The lookup runs under a higher ballot than the dispatch's
+/// fence allows. That closes the fence: the dispatch cannot be applied afterward (rule R69).
 /// </summary>
 public sealed record OutcomeLookup(OperationId Id, uint Fingerprint, Fence Fence) : KeyCommand, IForwardable;

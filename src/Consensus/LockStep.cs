@@ -11,8 +11,8 @@ public abstract record LockStep : KeyCommand
     }
 
     /// <summary>
-    /// Locks the key for a transaction (rule R89). It has succeeded if the resulting chosen entry has this lock. After
-    /// a failed condition, send it again, because the key may have another owner by now.
+    /// Locks the key for a transaction (rule R89). The request has succeeded if the resulting chosen entry has this
+    /// lock. If the result is a failed condition, send the request again: the key may have a new owner.
     /// </summary>
     public sealed record Take(KeyLock Lock) : LockStep
     {
@@ -21,10 +21,10 @@ public abstract record LockStep : KeyCommand
     }
 
     /// <summary>
-    /// Removes a lock, and applies the committed write (rule R93). The execution must be decided, or its own node must
-    /// know that it will never commit.
+    /// Removes a lock, and applies the committed write (rule R93). The transaction's execution must have committed or
+    /// aborted, or the node that runs it must know that it will never commit.
     /// </summary>
-    /// <param name="Write">What the execution has committed for this key; null: nothing.</param>
+    /// <param name="Write">The write that the transaction committed for this key; null if there is none.</param>
     public sealed record Release(SlotExecution Execution, LockedWrite? Write) : LockStep
     {
         /// <summary>

@@ -6,5 +6,7 @@ namespace OrleansKv.Consensus;
 /// </summary>
 /// <param name="Revision">The revision of the key that stores the log; 0 if it has no value yet.</param>
 /// <param name="Epoch">A clear epoch that a majority had entered before this version was written.</param>
-/// <param name="ClearedBy">A time by which they had entered that epoch; none if the store was never cleared.</param>
+/// <param name="ClearedBy">
+/// A time by which that majority had entered the epoch; none if the store was never cleared.
+/// </param>
 internal sealed record LogVersion(long Revision, long Epoch, UnixTime ClearedBy);

@@ -2,12 +2,13 @@ namespace OrleansKv.Consensus;
 
 /// <summary>One operation at a proposer: a command, or a read if the command is null.</summary>
 /// <param name="deadline">
-/// Milliseconds on the clock of the proposer; the operation is not proposed after it.
+/// The time after which the operation is no longer proposed, in milliseconds on the proposer's clock.
 /// </param>
 public class Proposal(KeyCommand? command, long deadline)
 {
     /// <summary>
-    /// The value of <see cref="LowestRevision"/> before the last accept, in case all replicas refuse that.
+    /// The value of <see cref="LowestRevision"/> before the last accept, to be restored if all replicas reject that
+    /// accept.
     /// </summary>
     private long _before = long.MaxValue;
 
@@ -16,7 +17,10 @@ public class Proposal(KeyCommand? command, long deadline)
     /// <summary>The client's change that the command attempts; null for any other command.</summary>
     public Change? Change => (Command as ChangeAttempt)?.Change;
 
-    /// <summary>Whether the command is a lock step or a trim. Those have fixed places in a batch (rule R96).</summary>
+    /// <summary>
+    /// Whether the command is a lock step or a history trim. These have fixed positions in a batch, regardless of when
+    /// they arrived (rule R96).
+    /// </summary>
     internal bool IsStep => Command is LockStep or HistoryTrim;
 
     /// <summary>Whether the command is batched like a change: in the order of arrival, up to a limit.</summary>

@@ -8,7 +8,7 @@ namespace OrleansKv.Consensus;
 /// Not thread-safe: the caller holds a lock for each call, and carries out the effects outside the lock.
 /// </remarks>
 /// <param name="remembered">
-/// The number of ids an entry keeps; tests use a smaller one to exhaust the window sooner.
+/// The number of operation ids that an entry keeps. Tests use a smaller number, so that ids are dropped sooner.
 /// </param>
 public sealed class Proposer(
     Key key,
@@ -32,27 +32,36 @@ public sealed class Proposer(
     private int _steps;
     private Tally _tally = new(terms.Quorum);
 
-    /// <summary>How many replicas have refused this round's request, or were not sent it.</summary>
+    /// <summary>The number of replicas that rejected this round's request, or to which it was never sent.</summary>
     private int _refusals;
 
     /// <summary>Whether a replica has refused this round because of a clear.</summary>
     private bool _isCleared;
 
-    /// <summary>The last lost accept, while it may still turn out that no replica stored it.</summary>
+    /// <summary>
+    /// The last accept that missed a majority. It is kept because late replies may still prove that no replica stored
+    /// it.
+    /// </summary>
     private RefusedAccept? _refused;
 
-    /// <summary>Whether the batch starts from a key without an entry.</summary>
+    /// <summary>Whether the current batch creates the key's entry, because the prepare found none.</summary>
     private bool _beginsKey;
     private long _round;
     private long _wakeAt = long.MaxValue;
     private long _earliestDeadline = long.MaxValue;
     private int _failures;
 
-    /// <summary>The ballot last used under the held term; none when no term is held.</summary>
+    /// <summary>
+    /// The last ballot used in the current term (a range of ballots that one prepare covers); none if the proposer
+    /// holds no term.
+    /// </summary>
     private Ballot _ballot;
     private long _epoch;
 
-    /// <summary>The configuration epoch of the held term: in another one the term is void (rule R45).</summary>
+    /// <summary>
+    /// The epoch of the voter configuration in which the current term began. The term is void in any other
+    /// configuration (rule R45).
+    /// </summary>
     private long _configuration;
 
     /// <summary>
@@ -60,16 +69,18 @@ public sealed class Proposer(
     /// </summary>
     private bool _isContested;
 
-    /// <summary>The highest clear epoch that refused a request of this proposer.</summary>
+    /// <summary>The highest clear epoch that a replica has reported when rejecting a request as stale.</summary>
     private long _newerEpoch;
 
     /// <summary>The entry chosen last under the held term.</summary>
     private Entry? _chosen;
 
-    /// <summary>The chosen entry that the accept in flight replaces, until this node's replica has stored it.</summary>
+    /// <summary>
+    /// The chosen entry that the accept in flight replaces; null once this node's replica has stored the new entry.
+    /// </summary>
     private Entry? _replaced;
 
-    /// <summary>The reads that wait for the accept in flight; null until one has.</summary>
+    /// <summary>The reads that are waiting for the accept in flight; allocated on first use.</summary>
     private List<ChosenQuery>? _queries;
 
     /// <summary>
@@ -96,7 +107,10 @@ public sealed class Proposer(
         BackingOff,
     }
 
-    /// <summary>The dropped ids of this node's replica (rules R70 and R108); null: they are not kept.</summary>
+    /// <summary>
+    /// This node's cache of operation ids that no longer fit into their entries (rules R70 and R108); null if there is
+    /// no cache.
+    /// </summary>
     public DroppedIds? DroppedIds { get; init; }
 
     /// <inheritdoc cref="Batch.Clock"/>
@@ -114,7 +128,7 @@ public sealed class Proposer(
     /// <summary>Whether no round is in flight. Operations may still wait for a lock.</summary>
     public bool IsBetweenRounds => _phase == Phase.Idle;
 
-    /// <summary>Bytes of the entry that the held term keeps in memory.</summary>
+    /// <summary>The size in bytes of the entry that the proposer keeps in memory for its current term.</summary>
     public int HeldBytes => (_chosen ?? _accepting?.Entry)?.Bytes ?? 0;
 
     /// <summary>The number of operations without a result.</summary>
@@ -150,7 +164,8 @@ public sealed class Proposer(
             return;
         }
 
-        // Closing a fence takes a term above it, so that the lost dispatch can no longer be chosen (rule R69).
+        // An outcome lookup needs a term above the fence of the lost dispatch, so that the dispatch can no longer be
+        // chosen (rule R69).
         if (proposal.Command is OutcomeLookup lookup) Observe(new(lookup.Fence.Counter + 1, default, 0, 0));
         _queue.AddLast(proposal);
         _earliestDeadline = Math.Min(_earliestDeadline, proposal.Deadline);
@@ -164,8 +179,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Offers a read the entry chosen last (rule R123). An accept in flight is awaited: other replicas may already have
-    /// shown its entry to another read.
+    /// Answers a read with the last chosen entry (rule R123). If an accept is in flight, the read waits for it, because
+    /// other replicas may already have returned the new entry to another read.
     /// </summary>
     public void AwaitChosen(ChosenQuery query)
     {
@@ -177,8 +192,8 @@ public sealed class Proposer(
     /// Gives up the term, so that another proposer of this process can resume it (rule R12) or claim the key again.
     /// </summary>
     /// <returns>
-    /// The ballot of the entry chosen last, if nothing was sent above it; None when no term can be parked. The
-    /// configuration epoch of the term.
+    /// The ballot of the last chosen entry, from which a successor may resume, and the configuration epoch of the term.
+    /// The ballot is None if the term cannot be resumed, for example because a later accept is unresolved.
     /// </returns>
     public (Ballot Last, long ConfigurationEpoch) Park()
     {
@@ -186,7 +201,8 @@ public sealed class Proposer(
         // claimed term is parked only with its claim, which keeps other proposers off the key (rules R12 and R127).
         var isResumable = IsIdle && !_isContested && _chosen?.Epoch == _epoch;
         var last = isResumable && Claim is null ? (_ballot, _configuration) : default;
-        // Under a new term, the first accept of a busy key would be the identity (rule R70).
+        // A busy key's term is saved. Under a new term, its first accept would have to write the entry back unchanged,
+        // which costs an extra round (rule R70).
         if (isResumable && DroppedIds.IsBusy(_chosen!)) Claim?.Park(_ballot);
         if (isResumable) DropTerm();
         _isContested = true; // operations that still wait need a prepare
@@ -194,7 +210,10 @@ public sealed class Proposer(
         return last;
     }
 
-    /// <summary>Starts with a parked term (rule R12). Called before any other method.</summary>
+    /// <summary>
+    /// Resumes the term that an earlier proposer of this key gave up (rule R12). Must be called before any other
+    /// method.
+    /// </summary>
     /// <param name="last">The last ballot used under the term. No other proposer may get it.</param>
     /// <param name="chosen">The entry that was accepted under that ballot.</param>
     /// <param name="configuration">The configuration epoch of the term.</param>
@@ -211,7 +230,10 @@ public sealed class Proposer(
     /// Starts the proposer under the term that its node prepared for all its keys, so that it needs no prepare of its
     /// own (rules R57 and R127). Called before any other method.
     /// </summary>
-    /// <param name="own">From <see cref="ShareClaim.PromiseOf"/>. Its entry may never have been chosen.</param>
+    /// <param name="own">
+    /// The promise of this node's replica, from <see cref="ShareClaim.PromiseOf"/>. Its entry may never have been
+    /// chosen.
+    /// </param>
     public void Adopt(ShareClaim claim, Reply.Promise own)
     {
         Invariant.Check(IsIdle && _ballot.IsNone && _claim is null, "only a new proposer takes a claim (R57)");
@@ -236,10 +258,10 @@ public sealed class Proposer(
     /// <returns>False if the claim was not taken.</returns>
     public bool TryAdoptAgain(ShareClaim claim, Reply.Promise own)
     {
-        // A round in flight must end under the term in which it began. A higher term is still good.
+        // A round in flight must end under the term in which it began. A term above the claim's is still usable.
         if (!IsIdle || _ballot > claim.Term) return false;
 
-        // Another node may have changed the key since, so nothing that the old term knew is kept.
+        // Another node may have changed the key since, so all state from the old term is discarded.
         DropTerm();
         _adopted.Clear();
         _claim = null;
@@ -285,15 +307,15 @@ public sealed class Proposer(
     private bool AwaitsLastRefusal()
     {
         if (_phase != Phase.Accepting || !_beginsKey || _refusals < _tally.Answers) return false;
-        // A refusal proves that only because the accept was sent once, on streams that repeat nothing. A duplicate
-        // could be refused after the original was stored.
+        // A refusal proves that a replica did not store the accept only because the accept was sent once, and peer
+        // streams never duplicate messages. A duplicate could be refused after the original was stored.
         if (_tally.IsComplete) _batch!.MarkRefused();
         return !_tally.IsComplete;
     }
 
     /// <summary>
-    /// Whether the replica refused the request, or was not sent it. After a clear, it may still have stored an earlier
-    /// copy of that request.
+    /// Whether the replica refused the request, or the request was never sent to it. A replica that refuses because of
+    /// a clear may still have stored an earlier copy of the request.
     /// </summary>
     internal static bool IsRefusal(Reply reply) =>
         reply is Reply.Rejected or Reply.StaleEpoch or Reply.Unreachable { WasSent: false };
@@ -338,16 +360,18 @@ public sealed class Proposer(
         var epoch = ClearEpochs.Of(key, Math.Max(terms.Epoch, _newerEpoch));
         _tally.Restart(terms.Quorum);
 
-        // A term ends with a clear, or its entry would bring a deleted value back (rule R23). It ends with a change of
-        // voters, whose majorities have not promised it (rule R45), and before it runs into the next term (rule R1).
+        // A clear ends the term, or the cached entry would bring a deleted value back (rule R23). So does a change of
+        // voters, because the new majorities have not promised the term (rule R45). A term also ends when its range of
+        // ballots is used up (rule R1).
         var isVoid = _epoch != epoch || _configuration != _tally.Quorum.ConfigurationEpoch || _ballot.IsLastOfTerm;
 
-        // Only a chosen entry or an unused claim says what the next accept must build on (rules R9 and R57). Under a
-        // contested term, a replica would refuse every accept and fall behind (rule R11).
+        // The next accept must build on a known entry: one that was chosen in this term, or that came with an unused
+        // claim (rules R9 and R57). A contested term is not used either: the replica that promised a higher ballot
+        // would refuse every accept and fall behind (rule R11).
         var knowsEntry = _chosen is not null || _isPrepared;
 
-        // A term of a control key sends one accept. If only this node stores it, the promises of its prepare show the
-        // others that a change may be stranded (rule R163).
+        // A control key, such as the token table, gets a new prepare for every accept. If only this node then stores
+        // the accept, the promises from that prepare show the other nodes that a write may be stranded (rule R163).
         if (_isControlKey || isVoid || _isContested || !knowsEntry) Prepare(epoch, now);
         else if (_chosen is null) WriteAfterPrepare(now);
         else Propose(_chosen, now);
@@ -415,7 +439,8 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Continues after a majority has agreed: with an accept after a prepare, and otherwise with the results.
+    /// Continues after a majority has agreed: sends the accept if the round was a prepare, and otherwise delivers the
+    /// batch's results.
     /// </summary>
     private void Won(long now)
     {
@@ -425,19 +450,20 @@ public sealed class Proposer(
             return;
         }
         if (_phase == Phase.Accepting) _chosen = _accepting!.Entry;
-        // The next batch may need the dropped ids sooner than a slow replica keeps them (rules R108 and R125).
+        // This node's replica records dropped ids when it stores the accept. It has not done so yet, and the next batch
+        // may need them, so they are recorded here (rules R108 and R125).
         if (_replaced is not null) DroppedIds?.Add(key, _replaced, _chosen!);
         _accepting = null;
         _replaced = null;
         OfferToWaiting();
-        if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // the identity alone is no progress
+        if (_batch!.Items.Count > 0 || _queue.Count == 0) _failures = 0; // an empty batch is not progress
         CompleteBatch();
         Begin(now);
     }
 
     /// <summary>
-    /// Sends the first accept of a term. Even without changes the adopted entry is written back, because only that
-    /// proves it chosen (rule R8).
+    /// Sends the first accept of a term. The adopted entry is written back even if nothing changes, because only a
+    /// successful accept proves that the entry is chosen (rule R8).
     /// </summary>
     private void WriteAfterPrepare(long now)
     {
@@ -454,9 +480,10 @@ public sealed class Proposer(
     }
 
     /// <summary>
-    /// Returns the first batch of a term, or an empty one if it would drop recent operation ids. A replica remembers
-    /// dropped ids only within a term, where it knows that they were chosen (rule R70). The empty batch gets the
-    /// adopted entry chosen in this term first. A control key has no second accept in a term (rule R163).
+    /// Returns the first batch of a term, or an empty batch if the first would drop recent operation ids. A replica
+    /// remembers dropped ids only within a term, where it knows that they were chosen (rule R70), so the empty batch
+    /// first gets the adopted entry chosen in this term. Control keys are exempt, because their terms have only one
+    /// accept (rule R163).
     /// </summary>
     private Batch KeepingIds(Entry adopted, Batch batch) =>
         !_isControlKey && batch.Entry.Since != adopted.Since && DroppedIds.IsBusy(batch.Entry)
@@ -464,8 +491,8 @@ public sealed class Proposer(
             : batch;
 
     /// <summary>
-    /// Backs off after a timeout, a reject or a refused epoch. An unresolved accept ends the term (rule R9); the
-    /// waiting operations are proposed again.
+    /// Backs off after a round has timed out or was rejected. An unresolved accept ends the term (rule R9); the waiting
+    /// operations are proposed again.
     /// </summary>
     private void Lost(long now)
     {
@@ -538,12 +565,14 @@ public sealed class Proposer(
         {
             if (proposal.IsStep) continue;
 
-            // More changes would drop ids of this very batch, and leave their outcome unknown after a lost round.
+            // A larger batch would push its own ids out of the entry, and their outcome would be unknown after a lost
+            // round.
             if (proposal.CountsAsChange && ++changes > Math.Min(remembered, Limits.BatchChanges)) break;
             if (!next.Add(proposal)) changes--;
         }
         if (_steps > 0) AddAll(next, command => command is HistoryTrim or LockStep.Purge);
-        // If a group has taken the room of waiting changes, the next lock waits for them: or they would never get any.
+        // The released writes of a group commit can fill the batch. The next lock request then waits, or the changes
+        // that did not fit would starve.
         var isCrowdedOut = released > 0 && changes > Math.Min(remembered, Limits.BatchChanges);
         if (_steps > 0 && !isCrowdedOut) AddLocks(next);
         if (next.HasWaiters) _lockWait ??= new(timing, _effects);
@@ -571,8 +600,9 @@ public sealed class Proposer(
         taker => taker.Abandon("The transaction ended while it was waiting for the key."));
 
     /// <summary>
-    /// Sends waiting lock requests back to find the key's present owner, if another proposer has passed the lock on.
-    /// That proposer may keep doing so without a gap, and they would starve here (rule R96).
+    /// Fails waiting lock requests if another proposer has passed the lock to a new holder, so that their senders look
+    /// up the key's owner again. The other proposer may keep the key locked continuously, and the requests would starve
+    /// here (rule R96).
     /// </summary>
     private void HandBack(KeyLock held) => EndTakers(
         (taker, wanted) => taker.WaitsFor is { } before && before != held && wanted != held,
@@ -582,8 +612,8 @@ public sealed class Proposer(
         End(one => one.Command is LockStep.Take take && ends(one, take.Lock), result);
 
     /// <summary>
-    /// Ends the changes that bypassed the key's owner, so that they are forwarded to it. A busy owner would take the
-    /// key back every time before they finish (rule R110).
+    /// Ends the changes that bypassed the key's owner, so that they are forwarded to it. Otherwise a busy owner would
+    /// keep preempting this proposer before they finish (rule R110).
     /// </summary>
     private void YieldToOwner() => End(
         one => one.Command is ChangeAttempt { BypassesOwner: true },

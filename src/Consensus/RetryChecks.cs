@@ -34,8 +34,9 @@ public static class RetryChecks
         attempt.Change.MayBeBelow(entry.Horizon) || attempt.MayBeCleared(entry);
 
     /// <summary>
-    /// Whether an earlier attempt of a retry may be older than the ids that are known (rule R60). An erased entry
-    /// leaves no time, but an entry is erased only when it is older than any retry with a known time.
+    /// Whether an earlier attempt of a retry may be older than all known operation ids (rule R60). An erased entry
+    /// leaves no timestamp behind. That is safe, because an entry is erased only once it is older than any retry whose
+    /// first attempt has a known time.
     /// </summary>
     internal static bool MayBeBelow(this Change change, IdHorizon horizon) => change.IsRetry
         && (!horizon.Covers(change.FirstSentAfter)
@@ -55,7 +56,8 @@ public static class RetryChecks
         log.Revision < entry.LogRevision || log.Epoch < entry.Epoch;
 
     /// <summary>
-    /// The revision of the retry log that has this retry, for <see cref="Entry.LogRevision"/>; 0 if it is no retry.
+    /// The revision of the retry log that lists this retry, for <see cref="Entry.LogRevision"/>; 0 if the attempt is
+    /// not a retry.
     /// </summary>
     internal static long NotedBy(this ChangeAttempt attempt) => attempt.Change.IsRetry ? attempt.Log?.Revision ?? 0 : 0;
 }

@@ -5,8 +5,9 @@ namespace OrleansKv.Consensus;
 /// R107). It keeps a delayed first attempt from being applied after its own retry.
 /// </summary>
 /// <remarks>
-/// Immutable, so a note is never seen with an older version than the one that has it. The notes are kept in sorted runs
-/// of 16 bytes each. Runs of similar size and age are merged, and a run is dropped when all of its notes have expired.
+/// A note is the 16-byte record of one retried change. The log is immutable, so a note is never paired with a version
+/// from before it was added. Notes are kept in sorted runs. Runs of similar size and age are merged, and a run is
+/// dropped when all of its notes have expired.
 /// </remarks>
 internal sealed class RetryLog
 {
@@ -14,7 +15,8 @@ internal sealed class RetryLog
     public const int Capacity = 1_500_000;
 
     /// <summary>
-    /// The number of notes from which retries of batches are refused. The rest is reserved for single requests.
+    /// The number of recorded retries at which retries of bulk operations are rejected. The remaining capacity is
+    /// reserved for single requests.
     /// </summary>
     public const int BulkCapacity = 1_200_000;
 
@@ -38,11 +40,14 @@ internal sealed class RetryLog
 
     public LogVersion Version => Head.Version;
 
-    /// <summary>The latest date of a first attempt among the notes; 0 without notes. Reads them all.</summary>
+    /// <summary>
+    /// The latest first-attempt time of any recorded retry, in Unix milliseconds; 0 if there are none. Scans the whole
+    /// log.
+    /// </summary>
     public long LatestDate => _runs.Select(run => run.Times.Max()).DefaultIfEmpty().Max();
 
-    /// <summary>The number of notes that count against the capacity.</summary>
-    /// <param name="earliest">The time of the store is at least this (rule R46).</param>
+    /// <summary>The number of unexpired retries in the log, which count against its capacity.</summary>
+    /// <param name="earliest">A lower bound for the current time, in Unix milliseconds (rule R46).</param>
     public int CountAt(long earliest) => _runs.Sum(run => run.HasExpired(earliest) ? 0 : run.Names.Length);
 
     /// <summary>
@@ -53,7 +58,9 @@ internal sealed class RetryLog
         change.IsRetry && change.Condition.Kind != ConditionKind.Revision && FirstSentAfter(change).IsNone;
 
     /// <summary>Looks up whether a retry of the change is in the log.</summary>
-    /// <returns>The time after which the first attempt was sent, as a retry said; none if there is no note.</returns>
+    /// <returns>
+    /// A lower bound for when the first attempt was sent, as reported by a retry; none if the log lists no retry.
+    /// </returns>
     public UnixTime FirstSentAfter(Change change)
     {
         var name = RetryNote.NameOf(change);
@@ -80,11 +87,13 @@ internal sealed class RetryLog
     }
 
     /// <summary>Returns the log with the notes of a later page added.</summary>
-    /// <param name="page">No segment between this version and that page has notes that still count.</param>
+    /// <param name="page">
+    /// The page to add. Any pages between this version and that page must contain only expired notes.
+    /// </param>
     public RetryLog After(RetryLogPage page, long earliest, long latest)
     {
         if (page.Version.Revision <= Version.Revision) return this;
-        // Between two segments the head only grows at its end.
+        // Until the head page is archived as a segment, it is only appended to, so its known notes can be skipped.
         var known = page.IsSegmented && Head.IsSegmented && page.Previous == Head.Previous ? Head.Count : 0;
         List<Run> runs = page.IsSegmented ? [.. _runs.Where(run => !run.HasExpired(earliest))] : [];
         var added = RetryNote.Current(page.NotesFrom(known), earliest, latest);
@@ -94,7 +103,10 @@ internal sealed class RetryLog
         return new(page, [.. runs]);
     }
 
-    /// <summary>Frees the memory of the notes that have expired, and lowers the times of wrong clocks.</summary>
+    /// <summary>
+    /// Returns the log without its expired runs of notes, and with future timestamps from wrong clocks lowered to the
+    /// present.
+    /// </summary>
     public RetryLog Trimmed(long earliest, long latest)
     {
         var now = RetryNote.SecondOf(latest);
@@ -109,7 +121,7 @@ internal sealed class RetryLog
 
     /// <summary>Notes of about the same age, sorted for binary search.</summary>
     /// <param name="Names">The hashes that identify the changes, sorted and distinct.</param>
-    /// <param name="Times">The <see cref="RetryNote.FirstSentAfter"/> of each name.</param>
+    /// <param name="Times">The <see cref="RetryNote.FirstSentAfter"/> for each hash.</param>
     private sealed record Run(ulong[] Names, long[] Times, uint OldestSecond, uint NewestSecond)
     {
         public static Run Of(IEnumerable<RetryNote> notes)

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The entry point to a node's store for all client interfaces. It checks permissions, key names and capacity in the
-/// same way for each. The operations in the Operations and Drafts folders are built on it.
+/// The entry point to a node's store for all front ends. It checks permissions, key names and capacity in the same way
+/// for each. The operations in the Operations and Drafts folders are built on it.
 /// </summary>
 /// <remarks>A canceled change may have taken effect.</remarks>
 /// <param name="time">The clock, whose time of day is the one by which keys expire (rule R46).</param>
@@ -43,7 +43,7 @@ public sealed class StoreEngine(
 #pragma warning restore RS0030
 
     /// <summary>
-    /// The writer of sequences. All client interfaces use it, so that their pushes share transactions.
+    /// Appends to sequences. All front ends use this one writer, so that their pushes can share transactions.
     /// </summary>
     public SequenceWriter Sequences => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
@@ -131,7 +131,7 @@ public sealed class StoreEngine(
                     "Too many large transactions are waiting at this node: send fewer at a time.");
             if (Admission.IsStopping) return new WriteResult.NotApplied("The node is stopping: use another node.");
             plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
-            cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
+            cancellation = CancellationToken.None; // it runs on if its client leaves, so it keeps its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
         using var place = needsRoom ? await Admission.PlaceAsync(0, caller.Client) : null;
@@ -201,8 +201,8 @@ public sealed class StoreEngine(
     }
 
     /// <summary>
-    /// Opens a watch. Permissions are checked only now, so an interface that keeps the watch open must recheck them
-    /// with <see cref="Access"/>.
+    /// Opens a watch. Permissions are checked only now, so a front end that keeps the watch open must recheck them with
+    /// <see cref="Access"/>.
     /// </summary>
     public async ValueTask<Result<WatchOpening>> WatchAsync(
         Caller caller, WatchQuery query, CancellationToken cancellation)
@@ -231,9 +231,9 @@ public sealed class StoreEngine(
             : new Refusal.NotAPrefix(error));
 
     /// <summary>
-    /// Returns the token for an operation that cannot be stopped once it has begun. An admitted request waits for the
-    /// end of that operation even if its client has left. Otherwise it would free its place while its work continues,
-    /// and impatient clients could start any amount of work.
+    /// Returns the cancellation token for an operation that cannot be stopped once it has begun. An admitted request
+    /// waits for the operation to end even if its client has disconnected. Otherwise it would release its reserved
+    /// capacity while its work continues, and impatient clients could start unlimited work.
     /// </summary>
     private static CancellationToken UntilEnd(Caller caller, CancellationToken cancellation)
     {
@@ -269,8 +269,8 @@ public sealed class StoreEngine(
 
     /// <summary>Checks the permission, key and value size of a change.</summary>
     /// <remarks>
-    /// A value that a change returns may exist nowhere else, so its answer is never refused: the change is refused
-    /// instead, while memory is scarce.
+    /// A value that a change returns may exist nowhere else afterward, so the response must not fail for lack of
+    /// memory. Instead, such a change is rejected in advance while memory is scarce.
     /// </remarks>
     internal Refusal? RefusalOf(Caller caller, Key key, Change change) =>
         caller.Lacks(Role.Write, key.Text)
@@ -279,8 +279,8 @@ public sealed class StoreEngine(
         ?? (change.Operation.Returns == Returns.Value && caller.Reservation?.IsScarce == true ? Overloaded : null);
 
     /// <summary>
-    /// Whether a refused change is a retry that only this node's configured limits stop. Its first attempt may have met
-    /// other limits, at another node or before a restart (rule R109).
+    /// Whether a rejected change is a retry that violates only this node's configured limits. Its first attempt may
+    /// have been applied under different limits, at another node or before a restart (rule R109).
     /// </summary>
     internal bool MayHaveBeenApplied(Caller caller, Key key, Change change) =>
         change is { Fingerprint: not 0, RepeatAge.Ticks: > 0 }

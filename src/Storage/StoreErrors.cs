@@ -11,7 +11,10 @@ internal static class StoreErrors
     private const string Advice = AdviceMarker + ": move the folder away, start with an empty one and run 'kv node "
         + "replace' (in an embedded store, start once with ReplaceLostDisk).";
 
-    /// <summary>Recovers the <see cref="StoreException.Finding"/> of a loss, which disks store only as text.</summary>
+    /// <summary>
+    /// Extracts the <see cref="StoreException.Finding"/> from a stored damage message, because disks record only the
+    /// message's text.
+    /// </summary>
     public static string? FindingOfStored(string? loss) => loss?.Split(AdviceMarker)[0];
 
     public static StoreException Locked(string folder) => new(
@@ -116,14 +119,14 @@ internal static class StoreErrors
         + "nothing is lost: start the node again.");
 
     /// <summary>Translates an error of RocksDB into a message for the operator.</summary>
-    /// <param name="isOpen">Whether the database was open: its folder was there then, and is locked.</param>
+    /// <param name="isOpen">Whether the database was already open, so that its folder is known to have existed.</param>
     /// <remarks>
     /// Only data that is known to be altered or gone counts as damage. Other errors may be temporary, such as a failed
     /// read or a disconnected network disk; if they persist, the next start hits them again.
     /// </remarks>
     public static StoreException Rocks(string folder, Exception e, bool isOpen = false) => e.Message switch
     {
-        // RocksDB passes on the C library's text. Where musl's differs from glibc's, it is the last one listed.
+        // RocksDB passes on the C library's text. Where glibc and musl differ, musl's wording is listed last.
         var text when Has(text, "No space left") || Has(text, "quota exceeded") || Has(text, "Quota exceeded") => new(
             $"disk full: free space in {folder} and start the node again", e),
         var text when Has(text, "Too many open files") || Has(text, "No file descriptors available") => new(
@@ -147,7 +150,7 @@ internal static class StoreErrors
     {
         if (isOpen && !StoreFolder.IsInPlace(folder)) return Moved(folder, e);
         var parts = text.Split(": ");
-        // No data is lost if the file exists now, because the folder was put back, or was yet to be written.
+        // No data is lost if the file exists now (the folder was put back), or if RocksDB was only about to write it.
         return parts.Any(File.Exists) || parts.Any(IsWriting)
             ? new($"{folder} was briefly missing ({OneLine(text)}): start the node again.", e)
             : Damaged(folder, text, e, isFileMissing: true);

@@ -4,23 +4,21 @@ namespace OrleansKv.Consensus.Codec;
 
 /// <summary>Encodes and decodes the requests that a node forwards to the owner of a key.</summary>
 /// <remarks>
-/// An <see cref="OutcomeLookup"/> has the format of a delete whose fence is marked as closing. One number holds either
-/// the amount of an increment or the length limit of an append.
+/// An <see cref="OutcomeLookup"/> is encoded as a delete whose fence is marked as closing. The amount of an increment
+/// and the length limit of an append share one field.
 /// </remarks>
 public static class ChangeCodec
 {
-    /// <summary>A flag in the byte of the kind: the time of the first attempt follows.</summary>
+    /// <summary>A flag in the kind byte: the time of the first attempt follows.</summary>
     private const byte IsRetry = 0x80;
 
-    /// <summary>A flag in the byte of the kind: a fence follows.</summary>
+    /// <summary>A flag in the kind byte: a fence follows.</summary>
     private const byte IsFenced = 0x40;
 
-    /// <summary>
-    /// A flag in the byte of the kind: the change is part of a bulk operation. Valid only with a fence.
-    /// </summary>
+    /// <summary>A flag in the kind byte: the change is part of a bulk operation. Valid only with a fence.</summary>
     private const byte IsBulk = 0x20;
 
-    /// <summary>A flag in the byte of the kind: the change ends with what it does to the history of its key.</summary>
+    /// <summary>A flag in the kind byte: options that drop or restore the key's history follow the value.</summary>
     private const byte ConcernsHistory = 0x10;
 
     private const int LongestTag = 128;
@@ -97,7 +95,7 @@ public static class ChangeCodec
     }
 
     /// <summary>
-    /// Reads the history that a restore brings, and validates it so that it cannot make a proposer throw.
+    /// Reads the history that a restore took from a backup, and validates it so that it cannot make a proposer throw.
     /// </summary>
     private static ReadOnlyMemory<byte> ReadSavedHistory(ref ByteReader from)
     {

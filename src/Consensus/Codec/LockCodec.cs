@@ -58,7 +58,7 @@ public static class LockCodec
     }
 
     /// <summary>Encodes a step for forwarding to the owner of its key.</summary>
-    /// <param name="step">Null: a read.</param>
+    /// <param name="step">The step; null for a read of the chosen entry.</param>
     public static void WriteStep(ByteWriter to, LockStep? step)
     {
         to.Byte((byte)(step switch
@@ -88,7 +88,7 @@ public static class LockCodec
     };
 
     /// <summary>Encodes the writes of a transaction as its commit record.</summary>
-    /// <returns>The value of a slot; null if the writes do not fit into one.</returns>
+    /// <returns>The encoded record; null if the writes exceed its size limit.</returns>
     public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes)
     {
         if (writes.Sum(write => (long)(write.Value.Value?.Bytes.Length ?? 0)) > Limits.TransactionBytes) return null;

@@ -21,7 +21,7 @@ public sealed partial record Change
     public Condition Condition { get; init; }
 
     /// <summary>
-    /// A hash of the client's request: a request with the same id and another hash is refused. 0: not checked.
+    /// A hash of the client's request. A request with the same id but a different hash is rejected. 0: not checked.
     /// </summary>
     public uint Fingerprint { get; init; }
 
@@ -42,13 +42,13 @@ public sealed partial record Change
 
     /// <summary>
     /// How long until the key expires. The node that proposes the change sets <see cref="Expiry"/> from it, by the
-    /// clocks of a majority (rule R47). Zero: the expiry is as given.
+    /// clocks of a majority (rule R47). If zero, the expiry is used as given.
     /// </summary>
     public TimeSpan TimeToLive { get; init; }
 
     /// <summary>
-    /// How long ago the first attempt was sent, by the monotonic clock of the client. Zero: this is the
-    /// first attempt, or the client does not say.
+    /// How long ago the first attempt was sent, by the client's monotonic clock. Zero if this is the first attempt, or
+    /// if the client reports no age.
     /// </summary>
     public TimeSpan RepeatAge { get; init; }
 
@@ -59,7 +59,7 @@ public sealed partial record Change
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
-    /// <summary>What the engine adds to the client's request. Clients cannot set these options.</summary>
+    /// <summary>The limits and hints that the engine adds to the client's request. Clients cannot set them.</summary>
     internal ChangeOptions Options { get; init; } = ChangeOptions.None;
 
     /// <summary>
@@ -94,7 +94,8 @@ public sealed partial record Change
         IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
 
     /// <summary>
-    /// Returns the change with a wait at this node added to its <see cref="RepeatAge"/>, unless that is zero.
+    /// Returns the change with the time that it waited at this node added to its <see cref="RepeatAge"/>. An age of
+    /// zero stays zero.
     /// </summary>
     internal Change After(TimeSpan wait) =>
         RepeatAge == TimeSpan.Zero ? this : this with { RepeatAge = RepeatAge + wait };
@@ -104,7 +105,7 @@ public sealed partial record Change
     internal Change ExpiringFrom(UnixTime start) =>
         TimeToLive == TimeSpan.Zero ? this : this with { Expiry = start.Add(TimeToLive), TimeToLive = TimeSpan.Zero };
 
-    /// <summary>Returns the change with a limit, in bytes, for the length of the value that it makes longer.</summary>
+    /// <summary>Returns the change with a limit, in bytes, on the length of the value after an append.</summary>
     internal Change LimitedTo(long maxLength) => this with { Options = Options with { MaxLength = maxLength } };
 
     /// <summary>Stores a value.</summary>

@@ -34,12 +34,12 @@ public readonly record struct Condition(ConditionKind Kind, long Revision = 0)
     public static Condition At(long revision) => new(ConditionKind.Revision, revision);
 
     /// <summary>Holds when the key exists and its value has exactly these bytes, whatever its media type.</summary>
-    /// <remarks>Only their SHA-256 is sent, so it costs the same for every length.</remarks>
+    /// <remarks>Only the SHA-256 of the bytes is sent, so the request has the same size for any value.</remarks>
     public static Condition ValueEquals(ReadOnlySpan<byte> bytes) =>
         new(ConditionKind.Value) { Tag = ByDigest + Convert.ToHexStringLower(SHA256.HashData(bytes)) };
 
     /// <summary>Holds when the value is this text in UTF-8. A JSON string includes its quotes.</summary>
-    /// <exception cref="ArgumentException">No value can be this text.</exception>
+    /// <exception cref="ArgumentException">The text cannot be stored as a value.</exception>
     public static Condition ValueEquals(string text) => ValueEquals(Value.FromText(text).Bytes.Span);
 
     /// <summary>Holds when the value is an integer that is not below the bound.</summary>

@@ -14,7 +14,7 @@ public readonly record struct OperationId(ulong High, ulong Low)
     /// <summary>
     /// Creates an id from a node's name, a random number that identifies its process, and a counter of that process.
     /// </summary>
-    /// <param name="start">55 random bits.</param>
+    /// <param name="start">55 random bits that identify the process.</param>
     public static OperationId FromNode(NodeId node, long start, long counter) =>
         new(((ulong)start << 8 | node.Number) & ~FromClient, (ulong)counter);
 

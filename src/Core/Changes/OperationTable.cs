@@ -20,8 +20,8 @@ public enum ChangeKind : byte
 }
 
 /// <summary>
-/// Every operation that changes one key. HTTP, the clients, the command line, grains and peers look up its name,
-/// arguments and result here; only the proposer knows what it does to an entry (ChangeRules).
+/// The table of single-key operations. HTTP, the clients, the command line, grains and peers look up an operation's
+/// name, arguments and result here. Its effect on an entry is defined in <c>ChangeRules</c>.
 /// </summary>
 internal static class OperationTable
 {

@@ -43,7 +43,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     private bool _isRewritten;
     private bool _dropsHistory;
 
-    /// <summary>An estimate of the most memory that the edited value has taken so far.</summary>
+    /// <summary>The estimated peak memory use of the edited value so far.</summary>
     private long _peakBytes;
 
     public ValueKind Kind { get; private set; } = CollectionJson.KindOf(found?.Value);
@@ -74,7 +74,6 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public (ReadOnlyMemory<byte> Bytes, string Type) Encoded =>
         _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
 
-    /// <summary>The number of modifications so far.</summary>
     internal int Edits { get; private set; }
 
     /// <summary>
@@ -107,7 +106,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Expiry = default;
     }
 
-    /// <summary>Deletes the key as a getdel does, which leaves no value in the history of the key.</summary>
+    /// <summary>Deletes the key and discards its history, as a get-and-delete does.</summary>
     public void Take()
     {
         Delete();
@@ -115,7 +114,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     }
 
     /// <summary>Adds to the key's integer value.</summary>
-    /// <returns>What the same change would return from the store, without a revision.</returns>
+    /// <returns>The result that the store would return for the same change, but without a revision.</returns>
     public WriteResult Increment(long by) =>
         Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
 

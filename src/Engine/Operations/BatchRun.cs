@@ -1,8 +1,8 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Runs the operations of one batch, in the order of <see cref="BatchSchedule"/>. Each has the result that it would
-/// have alone, unless the response has no room left for its value.
+/// Runs the operations of one batch, in the order of <see cref="BatchSchedule"/>. Each operation gets the same result
+/// as if it were sent alone, unless the response has no room left for its value.
 /// </summary>
 /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
 public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
@@ -39,7 +39,8 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
             operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
             concurrent);
 
-        // The retry log keeps room for single requests, which bulk retries do not get.
+        // Retries in a large batch are marked as bulk, so that they cannot use the part of the retry log that is
+        // reserved for single requests.
         Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with
         {
             Options = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero) ? ChangeOptions.Bulk : change.Options,
@@ -50,8 +51,8 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         operation.Change is { RepeatAge.Ticks: not 0 } && Forbidden(operation) is null;
 
     /// <summary>
-    /// Checks the caller's permission for an operation. This refusal takes precedence over those of the batch, which
-    /// would advise a pointless retry.
+    /// Checks the caller's permission for an operation. A permission error takes precedence over the batch's own
+    /// errors, such as running out of time, which would invite a pointless retry.
     /// </summary>
     private Refusal? Forbidden(KeyOperation operation) =>
         caller.Lacks(operation.Change is null ? Role.Read : Role.Write, operation.Key.Text);
@@ -61,7 +62,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         if (IsFull) return new(new Refusal.AnswerTooLong());
         var read = await engine.GetAsync(caller, key, Consistency.Linearizable, cancellation);
         var refusal = read.Value is ReadResult.Found found ? NoRoom(found.Value) : read.Refusal;
-        // A value for which there is no memory must not stay in the results.
+        // If no memory could be reserved for the value, the result must not keep a reference to it.
         return refusal is null ? new(null, Read: read.Value) : new(refusal);
     }
 

@@ -14,8 +14,8 @@ public static class Queues
     private const int TakeRounds = 100;
 
     /// <summary>
-    /// The prefix of the keys that record the result of each take for its retries. These keys never have a value: their
-    /// tombstones keep what was taken, until they are erased.
+    /// The prefix of the keys that record the result of each take for its retries. These keys never have a value: the
+    /// taken entry is stored in their tombstones, until those are erased.
     /// </summary>
     private const string Receipts = "_takes/";
 
@@ -36,7 +36,8 @@ public static class Queues
             Grant = Grant.Everything(caller.Grant.Holder),
             Rules = caller.Rules with { HasNodeLimits = false },
         };
-        // Detect a retry before listing. An entry that is offered to a retry would be skipped by the next takes.
+        // Detect a retry before listing. The listing reserves the entry that it returns, so other takes would skip an
+        // entry that the retry does not need.
         if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
             && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
             && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
@@ -147,5 +148,5 @@ public static class Queues
 }
 
 /// <summary>The result of taking an entry from a queue, unless the queue was found empty.</summary>
-/// <param name="Entry">What was deleted, or may have been; null if there is none to show.</param>
+/// <param name="Entry">The entry that was deleted, or may have been; null if there is none to return.</param>
 public sealed record Taken(WriteResult Outcome, ListedKey? Entry);

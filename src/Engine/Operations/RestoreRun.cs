@@ -17,7 +17,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
 
     /// <summary>
     /// Restores the entries. The node's configured size limits do not apply, because the entries may have been written
-    /// through an interface without them.
+    /// through a front end that does not enforce them.
     /// </summary>
     public async Task<Result<Restored>> RunAsync(
         IReadOnlyList<BackupItem.Entry> entries, CancellationToken cancellation)
@@ -110,7 +110,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         Existing,
         Expired,
 
-        /// <summary>The key was saved for its history alone, and is not counted.</summary>
+        /// <summary>A deleted key that was backed up only for its history. It is not counted.</summary>
         Deleted,
         Failed,
     }

@@ -16,7 +16,8 @@ public static class Transactions
         var refusal = RefusalOf(engine, caller, request);
         if (refusal is not null)
         {
-            // The first attempt of a retry may have met other limits, at another node or before a restart (rule R109).
+            // This node's limits must not reject a retry whose first attempt committed under different limits, at
+            // another node or before a restart (rule R109).
             caller = caller.WithoutNodeLimits();
             if (request.Idempotency is not { Age.Ticks: > 0 } || RefusalOfKeys(engine, caller, request) is not null)
                 return refusal;
@@ -109,8 +110,8 @@ public static class Transactions
         }
 
         /// <summary>
-        /// Whether the untouched keys prove that no earlier attempt has run this branch. One untouched key that the
-        /// branch always writes is enough, however busy its other keys are.
+        /// Whether no earlier attempt can have run this branch. A key is untouched if it is proven that no attempt
+        /// wrote it. One untouched key that the branch always writes is enough, however busy the other keys are.
         /// </summary>
         private bool HasNotRun(IReadOnlyList<KeyOperation> list, Func<int, bool> isUntouched)
         {
@@ -157,8 +158,8 @@ public static class Transactions
         }
 
         /// <summary>
-        /// Builds the decision with the receipts from which a retry gets its result. A returned value is stored only
-        /// with its own key, so that it is erased with that key.
+        /// Builds the decision with its receipts: the stored results that a retry will get. A returned value is stored
+        /// only with its own key, so that it is erased with that key.
         /// </summary>
         private TransactionDecision WithReceipts(List<KeyUpdate> updates, TransactionOutcome outcome)
         {
@@ -226,8 +227,8 @@ public static class Transactions
 /// <c>Else</c>: in order, and all or nothing.
 /// </summary>
 /// <remarks>
-/// A delete whose condition is <see cref="Condition.Always"/> may find no value: its result says so, and the others are
-/// carried out. Any other change that fails is refused, and then nothing is written.
+/// A delete whose condition is <see cref="Condition.Always"/> may find no value: its result says so, and the other
+/// operations still run. If any other change fails, nothing is written.
 /// </remarks>
 public sealed record TransactionRequest(
     IReadOnlyList<KeyCondition> If, IReadOnlyList<KeyOperation> Then, IReadOnlyList<KeyOperation> Else)

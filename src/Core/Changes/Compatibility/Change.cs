@@ -1,6 +1,7 @@
 namespace OrleansKv;
 
-// Releases up to 0.3 have the times and durations of a change as milliseconds, and a positional constructor.
+// Members kept for programs written against releases up to 0.3: times and durations in milliseconds, and a positional
+// constructor.
 public sealed partial record Change
 {
     /// <summary>
@@ -34,8 +35,8 @@ public sealed partial record Change
     public long SentBy { get; init; }
 
     /// <summary>
-    /// The length limit of an append; 0: <see cref="Limits.ValueBytes"/>. A program may pass one in <see cref="By"/>,
-    /// which counts unless the engine has set its own.
+    /// The length limit of an append; 0: <see cref="Limits.ValueBytes"/>. The engine's limit applies if it has set one,
+    /// and otherwise the limit that a program passed in <see cref="By"/>.
     /// </summary>
     internal long MaxLength => Options.MaxLength ?? By;
 

@@ -5,15 +5,15 @@ namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
 /// This node's cache of the cluster's <see cref="RetryLog"/> (rules R104 to R107). It also computes when a retry's
-/// first attempt was sent. While clients retry nothing, a change only consults this cache.
+/// first attempt was sent. As long as no client retries, changes consult only this cache.
 /// </summary>
 internal sealed class RetryLogCopy(
     ITermSource terms, OperationClock clock, StoreTime storeTime, ClockSteps steps, PauseDetector pauses,
     ReplicationTiming timing)
 {
     /// <summary>
-    /// Milliseconds that are added to the age of a retry: the longest time that a request may take from its client to
-    /// this node, and a second by which the time of the store may be set back meanwhile.
+    /// The safety margin, in milliseconds, that is added to a retry's age: 5 s for the request to travel from the
+    /// client to this node, and 1 s by which the store's time may be set back meanwhile.
     /// </summary>
     private const long AgeSlack = 5000 + ClockSlack;
     private const long ClockSlack = 1000;
@@ -26,8 +26,8 @@ internal sealed class RetryLogCopy(
     public RetryLog Last => _copy.Log;
 
     /// <summary>
-    /// The cached retry log, or null if it was read too long ago. Normally a key's entry reveals that the cache lacks a
-    /// retry, but after that long the entry may have been erased (rule R107).
+    /// The cached retry log, or null if it was read more than half a tombstone's grace period ago. Normally a key's
+    /// entry reveals that the cache lacks a retry, but an entry that old may be erased (rule R107).
     /// </summary>
     public RetryLog? Current =>
         _copy is (var log, { } readAt) && clock.Now - readAt < timing.Grace / 2 ? log : null;
@@ -49,17 +49,21 @@ internal sealed class RetryLogCopy(
         }
     }
 
-    /// <summary>The retries that this node has refused for lack of room.</summary>
+    /// <summary>The number of retries that this node has rejected because the retry log had no room.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>A warning for the status and the log; null while at least half of the room is free.</summary>
+    /// <summary>
+    /// A warning for the node's status and log output; null while at least half of the capacity for bulk retries is
+    /// free.
+    /// </summary>
     public string? Problem => Count is var count && count > RetryLog.BulkCapacity / 2
         ? $"clients have retried {count:N0} changes within five minutes, and retries are refused once that number "
             + $"reaches {RetryLog.BulkCapacity:N0}"
         : null;
 
     /// <summary>
-    /// The changes that need a newer copy. Those that only read have a lane of their own, so they wait for no write.
+    /// The operations that are waiting for a newer copy of the retry log. Those that only need to read the log have
+    /// their own queue, so they never wait for a write.
     /// </summary>
     public Lanes<bool, Waiter> Waiting { get; } = new();
 
@@ -80,7 +84,7 @@ internal sealed class RetryLogCopy(
     /// Caches a version of the retry log, unless a newer one is cached. Either way, the cache's age then counts from
     /// the later of the two reads.
     /// </summary>
-    /// <param name="readAt">When the read of its head began, on <see cref="OperationClock.Now"/>.</param>
+    /// <param name="readAt">When the read of the log began, on <see cref="OperationClock.Now"/>.</param>
     public void Keep(RetryLog log, long readAt)
     {
         lock (_gate)
@@ -106,32 +110,36 @@ internal sealed class RetryLogCopy(
         var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
         var now = steps.EarliestWithoutDowntime(age);
 
-        // The first attempt had been sent by this time. A node that received it later may have got a second copy, from
-        // a proxy, when the first one was already applied.
+        // The first attempt had been sent by this time. A later reported time of receipt is ignored: it may belong to a
+        // duplicate that a proxy sent after the original was applied.
         var sentBy = now - (age - AgeSlack);
         var reported = change.FirstSentAfter.Milliseconds;
         var received = reported > sentBy + ClockSlack ? 0 : Math.Min(reported, sentBy);
 
-        // After a step forward, the first attempt would be dated later than the time with which it was recorded (R148).
+        // After a clock jump forward, the computed time would be later than the time with which the first attempt was
+        // recorded, so a search would miss that attempt (rule R148).
         var isUndatable = MayOutliveTombstone(age) || steps.HasSteppedWithin(age);
         var sentAfter = isUndatable ? 0 : Math.Max(now - age, received - ClockSlack);
         return change with { FirstSentAfter = sentAfter > 0 ? new(sentAfter) : Change.SentLongAgo };
     }
 
     /// <summary>
-    /// Returns the attempt with what the log knows of it. If its retry is noted, even a first attempt is treated as a
-    /// retry, because the other attempt may have been applied (rule R105).
+    /// Looks up an attempt in the retry log, and returns it with the log's version and first-attempt time. If the log
+    /// lists a retry, even a first attempt is treated as a retry, because the other attempt may have been applied
+    /// (rule R105).
     /// </summary>
     public ChangeAttempt LookUp(RetryLog log, ChangeAttempt attempt)
     {
         attempt = WithoutDoubtfulDate(attempt);
         var own = attempt.Change.FirstSentAfter;
         var noted = log.FirstSentAfter(attempt.Change);
-        // Any other attempt is judged by the note's date or an earlier one, whatever the clocks do (rule R150).
+        // Every other attempt searches back at least to the time in the log. Recording this attempt no earlier than
+        // that time ensures that they find it, whatever the clocks do (rule R150).
         if (noted.Milliseconds > attempt.LastSentBy.Milliseconds) attempt = attempt with { LastSentBy = noted };
         if (!noted.IsNone && MayOutliveTombstone(storeTime.Median.Latest - noted.Milliseconds))
             noted = Change.SentLongAgo;
-        // After a step back, a note looks too young to have outlived the tombstone with its id.
+        // After a clock jump backward, a logged retry looks younger than it is, and the tombstone that held its id may
+        // already be erased.
         if (own.IsNone && !noted.IsNone && steps.HasSteppedWithin(2 * RetryNote.Window)) noted = Change.SentLongAgo;
         var isEarlier = !noted.IsNone && (own.IsNone || noted.Milliseconds < own.Milliseconds);
         return (isEarlier ? Redated(attempt, noted) : attempt) with { Log = log.Version };
@@ -165,21 +173,24 @@ internal sealed class RetryLogCopy(
     public bool MayHaveStepped(long milliseconds) => steps.HasSteppedWithin(milliseconds + AgeSlack);
 
     /// <summary>
-    /// Whether the tombstone with the id of a first attempt of this age may be erased before its retry is decided. The
-    /// age is judged now, and the retry may still wait for its key until the operation's deadline.
+    /// Whether a first attempt of this age is so old that a tombstone holding its id may be erased before the retry is
+    /// decided. Allows for the time that the retry may still wait for its key.
     /// </summary>
     private bool MayOutliveTombstone(long age) => age + timing.Operation >= timing.Grace;
 
-    /// <summary>Dates the first attempt earlier. Searches that stopped at the old date no longer count.</summary>
+    /// <summary>
+    /// Moves the time of the first attempt back. Earlier searches stopped at the old time, so their result is
+    /// discarded.
+    /// </summary>
     private static ChangeAttempt Redated(ChangeAttempt attempt, UnixTime firstSentAfter) =>
         attempt with { Change = attempt.Change with { FirstSentAfter = firstSentAfter }, AbsentUpTo = 0 };
 
     /// <summary>A version of the log, with the time at which its read began.</summary>
-    /// <param name="ReadAt">Null: it was never read.</param>
+    /// <param name="ReadAt">Null if the log was never read.</param>
     private sealed record Copy(RetryLog Log, long? ReadAt);
 
     /// <summary>What a waiting operation requires of the next version of the log.</summary>
-    /// <param name="Changes">The log must have notes of the retries among them, if it has room.</param>
+    /// <param name="Changes">The changes whose retries the log must list, if it has room.</param>
     /// <param name="Epoch">The clear epoch that the log must have reached.</param>
     /// <param name="Route">How the log is written; null: by a proposer of this node.</param>
     public sealed record Need(Change[] Changes, long Epoch, ChangeRoute? Route = null);
@@ -191,5 +202,5 @@ internal sealed class RetryLogCopy(
     }
 }
 
-/// <summary>Takes a change to a proposer of its key.</summary>
+/// <summary>Delivers a change to a proposer of its key, and returns the result.</summary>
 internal delegate Task<WriteResult> ChangeRoute(Key key, Change change, Deadline deadline);

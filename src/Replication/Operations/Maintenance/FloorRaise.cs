@@ -15,10 +15,12 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// </param>
 internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, long floor, string prefix)
 {
-    /// <summary>The rows in a page: few enough to be processed before a client gives up on its request.</summary>
+    /// <summary>
+    /// The number of rows in a page: few enough to be processed before a client gives up on its request.
+    /// </summary>
     internal const int PageRows = 256;
 
-    /// <summary>The most keys that are processed concurrently; each may have 1 MiB.</summary>
+    /// <summary>The maximum number of keys that are processed concurrently. Each may hold a value of 1 MiB.</summary>
     private const int Parallel = 32;
 
     /// <summary>Milliseconds before the next try.</summary>
@@ -68,9 +70,9 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     }
 
     /// <summary>
-    /// Keeps sending the new lower bound for revisions to a node until it is stored there. A node that was away may
-    /// still create keys below that bound under its old term. The others refuse them, but a prepare adopts them from
-    /// the node's own replica.
+    /// Keeps sending the new revision floor to a node until that node has stored it. A node that was unreachable may
+    /// still create keys below the floor under its old term. The other replicas reject those writes, but a later
+    /// prepare would adopt them from the node's own replica.
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {
@@ -87,8 +89,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     private bool IsInRange(string key) => key.StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Finds a ballot above every term that may not know the new lower bound for revisions. Each replica first stores
-    /// the bound, and then reports the highest ballot that it has promised.
+    /// Finds a ballot above every term whose proposer may not know the new revision floor. Each replica first stores
+    /// the floor, and then reports the highest ballot that it has promised.
     /// </summary>
     private async Task<Ballot?> FindSealAsync(Quorum quorum)
     {
@@ -103,13 +105,13 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     /// <summary>
     /// Raises the revision of a deleted or expired key to the new lower bound for revisions (rule R116).
     /// </summary>
-    /// <returns>Whether the key has a value, has no entry, or is at the floor by now.</returns>
+    /// <returns>Whether the key is done: it has a value, has no entry, or has reached the floor.</returns>
     private async Task<bool> RaiseTombstoneAsync(Key key)
     {
         if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
         {
             if (entry.Revision >= floor || !(entry.IsTombstone || cluster.StoreTime.IsDue(entry))) return true;
-            // A read lets the overdue value expire.
+            // Reading the key replaces its expired value with a tombstone.
             if (!entry.IsTombstone && await keys.GetAsync(key, cluster.Clock.Deadline) is ReadResult.Unavailable)
                 return false;
         }
@@ -120,7 +122,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     }
 
     /// <summary>
-    /// Asks every replica that is up, and waits for all: a tombstone that only one has can still be adopted.
+    /// Asks every voting replica that is up, and waits for all of them, because a prepare can adopt a tombstone that
+    /// only one replica has.
     /// </summary>
     /// <returns>Null if those that answered are not a quorum.</returns>
     private async Task<(T[] Replies, NodeSet From)?> AskAllAsync<T>(

@@ -23,7 +23,7 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
     }
 
     /// <summary>Removes the revisions that the policy of the key no longer allows (rule R134).</summary>
-    /// <param name="held">The entry of this replica. Nothing is proposed unless it is due for a trim.</param>
+    /// <param name="held">A summary of this replica's entry. Nothing is proposed unless it is due for a trim.</param>
     internal async Task TrimAsync(Key key, EntryHint held)
     {
         var deadline = cluster.Clock.Deadline;
@@ -38,8 +38,8 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
         LockResolver.EndLockAsync(cluster, proposers, key, held.Execution, mustEnd);
 
     /// <summary>
-    /// Proposes the key's entry again, so that every reachable replica stores it. Uses a new proposer: one that holds
-    /// a term would prove the entry by a confirm, and write nothing.
+    /// Proposes the key's entry again, so that every reachable replica stores it. Uses a new proposer, because one that
+    /// already holds a term would only confirm the entry, and write nothing.
     /// </summary>
     public async Task<bool> RepairAsync(Key key)
     {

@@ -6,8 +6,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Finds out whether another attempt of a change was applied, from the chosen entry and from the ids that the replicas
-/// have kept (rules R70, R108 and R125).
+/// Finds out whether another attempt of a change was applied. It checks the operation ids in the chosen entry, and then
+/// the older ids that the replicas have cached (rules R70, R108 and R125).
 /// </summary>
 internal static class EarlierAttempts
 {
@@ -18,7 +18,8 @@ internal static class EarlierAttempts
         new WriteResult.Unknown("A replica that may know the outcome did not answer in time.");
 
     /// <summary>
-    /// The entry that a read found, or for an absent key a placeholder that says that ids may have been erased.
+    /// Returns the entry that a read found. For an absent key, returns a placeholder whose revision indicates that
+    /// earlier operation ids may have been erased.
     /// </summary>
     public static Entry EntryOf(ProvenEntry read) => read.Entry ?? Entry.Unwritten(read.Epoch, baseRevision: 1);
 
@@ -38,7 +39,8 @@ internal static class EarlierAttempts
         // The entry has every id since the first attempt was sent, so a missing id proves that none was applied.
         if (!attempt.MayBeDroppedBy(chosen)) return null;
 
-        // Without the log, the time of the last clear is not known, and a clear drops ids without a trace (rule R106).
+        // Without the retry log, the time of the last clear is unknown, and a clear drops ids without a trace
+        // (rule R106).
         if (attempt.Log is null) return OutcomeTable.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);
         var (result, horizon) = await RecallAsync(cluster, query, deadline);
@@ -48,8 +50,8 @@ internal static class EarlierAttempts
     }
 
     /// <summary>
-    /// Asks the replicas in turn for the ids that the key has dropped, until none adds any: each may lack some that
-    /// another one has (rule R70).
+    /// Searches the replicas in turn for operation ids that were dropped from the key's entry. One replica may fill a
+    /// gap in another's cache, so the search continues until none can extend it further back (rule R70).
     /// </summary>
     public static async Task<Recollection> RecallAsync(ClusterContext cluster, IdQuery query, Deadline deadline)
     {

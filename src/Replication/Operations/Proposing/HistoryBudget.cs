@@ -5,8 +5,9 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Lets keys with large histories take turns at the proposers of a node. All other budgets count what a client sends,
-/// but a put of one byte can rewrite a megabyte: a batch of those would overflow the peer streams for every client.
+/// Limits how many bytes of large entries this node's proposers write concurrently; further keys wait for their turn.
+/// The other budgets count only the bytes that a client sends, but a one-byte put can rewrite a megabyte of history. A
+/// batch of such puts would overflow the peer streams for every client.
 /// </summary>
 internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
 {
@@ -17,7 +18,8 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     private const int MaxBytes = 3 * Limits.ValueBytes;
 
     /// <summary>
-    /// The size up to which an entry needs no turn: even a large batch of those takes only a few megabytes.
+    /// The size up to which an entry is exempt from the budget: even a large batch of such entries takes only a few
+    /// megabytes.
     /// </summary>
     private const int SmallEntry = 16 * 1024;
 
@@ -30,9 +32,9 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     private long _bytes;
 
     /// <summary>
-    /// Queues a call for its key's turn to write. The operations of one key share a turn, as they share accepts. A
-    /// locked key needs none: its operations ride on the release, and must not keep the transaction from its other
-    /// keys. Nor does the lookup of a lost outcome.
+    /// Queues a call for its key's turn to write. The operations of one key share a turn, because they share accepts. A
+    /// locked key is exempt: its operations are written together with the release, and must not keep the transaction
+    /// from locking its other keys. An outcome lookup is exempt too.
     /// </summary>
     /// <returns>Null if the call needs no turn.</returns>
     public Turn? Join(Key key, ProposerCall call)
@@ -52,14 +54,15 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     }
 
     /// <summary>
-    /// Waits for the key's turn, and proposes. The turn ends with its first result, so a busy key gives way.
+    /// Waits for the key's turn, and proposes. The turn ends with its first result, so a busy key cannot starve the
+    /// others.
     /// </summary>
     public async Task<Proposed> RunAsync(Turn turn, ProposerCall call, Func<Task<Proposed>> propose)
     {
         var hasBegun = turn.Begun.Task.IsCompleted;
         try
         {
-            // Without time for its round, the outcome would be unknown.
+            // Stop waiting while there is still time for a round. Starting later would risk an unknown outcome.
             hasBegun = hasBegun || await BeginsAsync(turn, new(call.Deadline - (cluster.Timing.Operation / 4)));
             return hasBegun ? await propose().OffScheduler() : new(Busy, null);
         }
@@ -70,8 +73,8 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     }
 
     /// <summary>
-    /// Whether a small request, such as a lock, a touch or a delete, could load a large value without a budget.
-    /// Only a node with little memory looks, because that costs every change a read.
+    /// Whether a small request, such as a lock, a touch or a delete, could load a large value that no other budget
+    /// counts. Only a node with little memory checks for this, because it costs every change a read.
     /// </summary>
     private static bool IsUncounted(Key key, ProposerCall call) =>
         MemoryLimit.Share < 1 && !key.IsClusterMetadata && call.Change?.Value is not { Bytes.Length: > SmallEntry };

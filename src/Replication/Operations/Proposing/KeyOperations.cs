@@ -22,7 +22,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             ? ChangeAsync(key, change, deadline, fence)
             : LookUpAsync(key, (OutcomeLookup)request, deadline);
 
-    /// <summary>Proposes a change, and proposes it again whenever the proposer lacked something to decide it.</summary>
+    /// <summary>
+    /// Proposes a change. Proposes it again if the proposer needs a newer retry log, a search for earlier attempts, or
+    /// an expired value deleted first.
+    /// </summary>
     public async Task<WriteResult> ChangeAsync(
         Key key, Change change, Deadline deadline, Fence? fence = null, bool bypassesOwner = false)
     {
@@ -71,11 +74,12 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
                 continue;
             }
 
-            // The entry no longer tells what became of earlier attempts. The retry is proposed again only if the ids
-            // that the replicas have kept prove that none was applied (rule R108).
+            // The entry has dropped the ids that would show an earlier attempt. The retry is proposed again only if the
+            // ids that the replicas have cached prove that no attempt was applied (rule R108).
             if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
             {
-                // The log does not know of this clear, which may have removed the change's own accept.
+                // There was a clear that the retry log does not record yet. This attempt may have been applied before
+                // it.
                 if (attempt.Log!.Epoch < chosen!.Epoch) return result;
                 if (await EarlierAttempts.FindAsync(cluster, key, attempt, chosen, deadline) is { } earlier)
                     return earlier;
@@ -186,7 +190,9 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// <summary>
     /// Turns a chosen entry, whose lock is resolved, into the result of a get. Deletes an expired value.
     /// </summary>
-    /// <returns>Null if it was overdue, and another change came before its expiry: read again.</returns>
+    /// <returns>
+    /// Null if the value had expired, but another change was applied before it could be deleted; read the key again.
+    /// </returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
         if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry);
@@ -211,8 +217,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     }
 
     /// <summary>
-    /// Whether a change must consult the retry log. A first attempt that names a revision cannot be applied twice, and
-    /// no client changes the cluster's own keys.
+    /// Whether a change must consult the retry log. Two kinds need not: a first attempt that is conditional on a
+    /// revision, which cannot be applied twice, and a change to cluster metadata, which no client writes.
     /// </summary>
     private static bool UsesLog(Key key, Change change) =>
         !key.IsClusterMetadata && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);

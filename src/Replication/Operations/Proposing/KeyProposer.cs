@@ -25,13 +25,16 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// <summary>The running check of the transaction that blocks this key; null: none. Guarded by the lock.</summary>
     private Effect.Inquire? _inquiry;
 
-    /// <summary>The operation whose trace the rounds belong to; null without a sampled one.</summary>
+    /// <summary>
+    /// The operation whose trace the Paxos rounds are attributed to; null if no operation is sampled.
+    /// </summary>
     private volatile ProposerCall? _traced;
     private bool _disposed;
 
     /// <param name="own">
-    /// This node's replica: the key is claimed under the share term, or a term that was parked for it is resumed, and
-    /// parked again at the end. Null: the first round is a prepare.
+    /// This node's replica. If given, the proposer can skip its first prepare, by using the term that the node prepared
+    /// for all its keys, or one that the key's previous proposer left behind. It also leaves its own term behind when
+    /// it is disposed. If null, the first round is a prepare.
     /// </param>
     public KeyProposer(Key key, ClusterContext cluster, Replica? own = null)
     {
@@ -58,7 +61,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         Of(key).ProposeAsync(command, deadline);
 
     /// <summary>
-    /// Queues an operation at the proposer, or refuses it if this node lacks a vote, a majority or space.
+    /// Queues an operation at the proposer, or rejects it if this node has no vote, cannot reach a majority, or lacks
+    /// disk space.
     /// </summary>
     /// <returns>The task of the call.</returns>
     internal Task<Proposed> Submit(ProposerCall call)
@@ -111,7 +115,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
 
-        // The command may date from before the pause, and its administrator may have undone it since (rule R163).
+        // The process has just resumed from a long pause. The command may date from before the pause, and an
+        // administrator may have undone it since (rule R163).
         if (call.CountsAsChange && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
         var needsRoom = call.Change is { IsDelete: false } or { Options.SavedHistory.IsEmpty: false }
             || call.Command is LockStep.Take;
@@ -153,8 +158,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     }
 
     /// <summary>
-    /// Passes a call to the proposer. A disposed one has no timer for deadlines, so it takes only a release, and only
-    /// while other operations still wait.
+    /// Passes a call to the proposer. After disposal, the timer for deadlines ends with the last waiting operation, so
+    /// only a lock release is accepted, and only while other operations are still waiting.
     /// </summary>
     private void Enqueue(ProposerCall call, InitialTerm.Found found, long now)
     {
@@ -185,11 +190,11 @@ public sealed class KeyProposer : IProposer, IDisposable
     }
 
     /// <summary>
-    /// Sets the timer and picks the thread that executes effects, under the lock and after each input of the proposer.
-    /// Its effects are executed outside the lock and in order: those of an answer that arrives meanwhile, even on the
-    /// same thread, are only queued.
+    /// Sets the timer, and picks the thread that executes the proposer's effects. Called under the lock, after each
+    /// input to the proposer. One thread executes the effects, in order and outside the lock. If a reply arrives
+    /// meanwhile, even on the same thread, its effects are only queued.
     /// </summary>
-    /// <returns>Whether the caller must execute them.</returns>
+    /// <returns>Whether the caller must execute the effects.</returns>
     private bool QueueEffects()
     {
         ArmTimer();
@@ -307,7 +312,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             _timerAt = long.MaxValue;
-            if (_cluster.Node.IsOutside) _proposer.Abandon(); // its clients are to use another node without delay
+            if (_cluster.Node.IsOutside) _proposer.Abandon(); // not a member: clients should switch nodes now
             _proposer.Tick(_cluster.Clock.Now);
             if (!QueueEffects()) return;
         }

@@ -5,13 +5,16 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
-/// Takes an operation to the key's proposer on this node: through the key's grain, or directly for bulk work, in a
-/// flood of idle keys and while the silo is down. If the grain does not begin a call in time, this node takes the call
-/// back, so a silo that fails costs no outcome.
+/// Delivers an operation to the key's proposer on this node, normally through the key's grain. The grain is skipped for
+/// bulk work, during a burst of accesses to idle keys, and while the silo is down. If the grain does not start a call
+/// in time, this node submits the call directly, so a failing silo causes no unknown outcomes.
 /// </summary>
 public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
 {
-    /// <summary>The calls that grains have not been seen to begin, oldest first. It is its own lock.</summary>
+    /// <summary>
+    /// The calls sent to grains that may not have started yet, oldest first. Also the lock for this queue and the
+    /// timer.
+    /// </summary>
     private readonly Queue<(ProposerCall Call, ActiveKey ActiveKey, Deadline Due)> _sent = new();
 
     private volatile IKeyGrains? _grains;
@@ -61,15 +64,15 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
 
     private async Task<Proposed> SubmitAsync(Key key, ProposerCall call)
     {
-        // The cluster's own keys use no grain: they include the membership table, on which the silo depends.
+        // Cluster metadata keys use no grain: they include the membership table, on which the silo depends.
         var grains = key.IsClusterMetadata ? null : _grains;
 
         // A one-off operation does not mean that the key is in use, so it leaves nothing in the cache.
         var isOneOff = call.Change is { Options.IsBulk: true }
             || call.Command is ValueExpiry or HistoryTrim or LockStep.Release or LockStep.Purge;
 
-        // Beyond the budget, the first change of an idle key only leaves its proposer in the cache, and the change that
-        // finds it there activates the grain. A lock never does.
+        // Once the activation budget is used up, the first change of an idle key only caches its proposer. The next
+        // change finds it there, and activates the grain. A lock request never activates a grain.
         var activates = grains is not null && !isOneOff && call.Command is not LockStep.Take
             && (cache.Contains(key) || (call.CountsAsChange && Activations.TryTake()));
         var isKeptByGrain = grains is not null && (activates || cache.FindActive(key) is not null);

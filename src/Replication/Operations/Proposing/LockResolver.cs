@@ -62,7 +62,7 @@ internal static class LockResolver
     /// What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.
     /// </summary>
     /// <param name="again">Reads the chosen entry once more.</param>
-    /// <returns>Null if there is no proof.</returns>
+    /// <returns>Null if the reads could not establish the entry.</returns>
     public static async Task<ProvenEntry?> VisibleAsync(
         ClusterContext cluster, Key key, Entry locked, Deadline deadline, Func<Task<ProvenEntry?>> again)
     {
@@ -83,9 +83,9 @@ internal static class LockResolver
         Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision));
 
     /// <summary>
-    /// Reads the slot that holds an execution's commit record. The operations that meet the locks of one execution
-    /// share the next read of its slot: it may have a thousand keys, and a record of megabytes. A read that is already
-    /// under way could be too old (rule R97).
+    /// Reads the slot that holds an execution's commit record. All operations that meet the execution's locks share the
+    /// next read, because a transaction may have a thousand keys, and a record of several megabytes. They do not join a
+    /// read that has already started, whose result could be stale (rule R97).
     /// </summary>
     private static async Task<SlotState?> ShareReadAsync(ClusterContext cluster, SlotExecution execution,
         Deadline deadline)

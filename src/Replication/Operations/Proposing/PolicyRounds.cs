@@ -4,7 +4,10 @@ using OrleansKv.Replication.Operations.Reads;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
-/// <summary>Reads the history policies when this node's copy is not enough (rule R132).</summary>
+/// <summary>
+/// Provides the history policies: from this node's cache while that is current, and otherwise from a majority
+/// (rule R132).
+/// </summary>
 internal static class PolicyRounds
 {
     /// <summary>Returns the write with the history policy of its key attached (rule R131).</summary>

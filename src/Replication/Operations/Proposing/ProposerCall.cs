@@ -44,7 +44,7 @@ public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Propo
 }
 
 /// <summary>The result of an operation at a proposer.</summary>
-/// <param name="Entry">The chosen entry the proposer saw; null when there is no proof of one.</param>
+/// <param name="Entry">The chosen entry that the proposer saw; null if no entry was proven chosen.</param>
 public readonly record struct Proposed(WriteResult Result, Entry? Entry)
 {
     internal ProvenEntry? Proven => Entry is null ? null : new(Entry);

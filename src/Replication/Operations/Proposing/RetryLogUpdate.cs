@@ -11,13 +11,14 @@ namespace OrleansKv.Replication.Operations.Proposing;
 internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need need)
 {
     /// <summary>
-    /// How many quorum reads of the retry log's head are tried before reading it by a proposal, which takes the term
-    /// from that key's owner.
+    /// How many quorum reads of a retry log key are tried before reading it by a proposal, which would preempt the
+    /// proposer at that key's owner.
     /// </summary>
     private const int PlainReads = 3;
 
     /// <summary>
-    /// The time to live of a segment. It outlasts its newest note, whose time is rounded up to a second.
+    /// The time to live of a segment, an archived page of the retry log. It outlasts the segment's newest note, whose
+    /// time is rounded up to a second.
     /// </summary>
     private static readonly TimeSpan SegmentLife = TimeSpan.FromMilliseconds(RetryNote.Window + 1000);
 
@@ -35,11 +36,12 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     {
         while (await ReadAsync() is { } log)
         {
-            // A full disk refuses these changes, so their notes would only use up its reserve.
+            // A full disk rejects changes other than deletes, so recording their retries would only use up its reserve.
             var retries = need.Changes.Where(change => change.IsDelete || cluster.Refusals.NoRoom is null).ToArray();
             if (HasRightClear(log) && !retries.Any(log.Lacks)) return log;
             if (cluster.Clock.IsPast(_deadline)) break;
-            // From then on no retry is applied in an older epoch, so the next version has all of those (rule R106).
+            // Once a majority has entered the new clear epoch, no retry can be applied in an older one. So the log's
+            // next version lists all retries that were applied before the clear (rule R106).
             if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(cluster, need.Epoch)) break;
             if (await cluster.WaitForClocksAsync(_deadline) is not { } latest) break;
             var notes = log.NotesFor(retries, cluster.RetryLog.ExpiryTime, latest);
@@ -57,18 +59,20 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     private bool HasRightClear(RetryLog log) =>
         log.Version.Epoch >= need.Epoch && cluster.Agreement.CorrectionOf(log.Version.ClearedBy.Milliseconds) is null;
 
-    /// <summary>The time of the last clear for the next version of the log.</summary>
+    /// <summary>Computes the time of the last clear, to be recorded in the next version of the log.</summary>
     private long ClearedBy(RetryLog log, long latest)
     {
         var recorded = log.Version.ClearedBy.Milliseconds;
         if (log.Version.Epoch >= need.Epoch) return cluster.Agreement.CorrectionOf(recorded) ?? recorded;
-        // A clear takes the ids of the noted retries. Even after a step back, it must not seem to precede them (R150).
+        // A clear removes the operation ids of the logged retries. Even after a clock jump backward, it must not appear
+        // to precede their first attempts (rule R150).
         return Math.Max(latest, Math.Max(recorded, log.LatestDate));
     }
 
     /// <summary>
-    /// Appends the notes, or begins a new head with them. If another node has just begun one, this node appends to it
-    /// even if it is long, so that no node loses every race.
+    /// Appends the notes to the log's head page, or archives that page and starts a new one with them. If another node
+    /// has just started a new head, this node appends to it even if it is already long, so that no node can lose every
+    /// race.
     /// </summary>
     private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long clearedBy)
     {
@@ -104,8 +108,9 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     }
 
     /// <summary>
-    /// Reads the head, and the segments that this node has not seen, from the newest down to one that has expired. A
-    /// node that has missed many continues beyond its deadline, for the sake of the next changes.
+    /// Reads the log's head page, and then the archived segments that this node has not seen, newest first, until one
+    /// has expired. If there are many, the read continues past the deadline, so that later changes find the cache
+    /// current.
     /// </summary>
     private async Task<RetryLog?> ReadAsync()
     {

@@ -6,9 +6,9 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Reads;
 
 /// <summary>
-/// One read of one key in one clear epoch, without a disk write: first from this node's replica and the rest of a
-/// majority, then from the others if those disagree, fail or take long. In a get, the key's grain answers for the
-/// replica of the owner (rule R123).
+/// Reads one key from a majority, within one clear epoch and without a disk write. It first asks this node's replica
+/// and just enough peers for a majority, and asks the others if those disagree, fail or are slow. In a client's get,
+/// the key's grain answers in place of the owner's replica (rule R123).
 /// </summary>
 internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 {
@@ -27,7 +27,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private readonly Deadline _deadline;
     private readonly Deadline _roundEnd;
 
-    /// <summary>The tally of the answers. It is also the lock of the fields below it.</summary>
+    /// <summary>The tally of the responses. Also the lock for the fields below.</summary>
     private readonly ReadTally _tally;
 
     /// <summary>
@@ -68,12 +68,16 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
 
     public TraceParent? Trace { get; private init; } = NodeTraces.Current;
 
-    /// <summary>The memory for the value. If it does not fit, the read ends without a proof. Null: no limit.</summary>
+    /// <summary>
+    /// The memory budget for the value; null: no limit. If the value does not fit, the read ends without a result.
+    /// </summary>
     private HeldValues? Held { get; init; }
 
     private int Turn { get; init; } = 1;
 
-    /// <summary>How many replicas are asked first. The new disks of a joint configuration may lack the key.</summary>
+    /// <summary>
+    /// How many replicas are asked first. During a change of voters all are, because the new disks may lack the key.
+    /// </summary>
     private int FirstAsked => _quorum.IsJoint ? int.MaxValue : _quorum.Fewest;
 
     /// <summary>Reads the chosen entry of a key from a majority.</summary>
@@ -197,7 +201,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     private void Ask(int count)
     {
         Request.Read? asked = null;
-        lock (_tally) _open++; // counts this loop: an answer that arrives while it sends must not start the rest
+        lock (_tally) _open++; // counts this loop, so an early response does not ask the others
         for (; count > 0; count--)
         {
             IReplicaLink? link;
@@ -295,7 +299,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     {
         _timer?.Dispose();
 
-        // A slow peer's pending reply keeps this object alive. No memory budget covers its values after the end.
+        // A slow peer's pending reply keeps this object alive. Drop its values, which no memory budget covers any more.
         var done = _done!;
         var entry = _tally.Entry;
         _done = null;

@@ -22,7 +22,9 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// <summary>Milliseconds before another try at closing a fence through this node's own proposer.</summary>
     private const int Pause = 10;
 
-    /// <summary>The highest reported ballot counter. It need not be exact: any one makes a safe fence.</summary>
+    /// <summary>
+    /// The highest ballot counter that a proposer has reported. Races are harmless: any value gives a safe fence.
+    /// </summary>
     private long _counter;
     private ChangeRoute? _route;
 
@@ -30,10 +32,11 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
     public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
     {
-        // A retry is noted before it is applied, so that a delayed first attempt is recognized (rule R104). If that
-        // fails, as it may at a node without a vote, the node that proposes the change tries again.
+        // A retry is recorded in the retry log before it is applied, so that a delayed first attempt is recognized
+        // (rule R104). If that fails, as it may at a non-voter, the node that proposes the change tries again.
         if (change.IsRetry && !key.IsClusterMetadata) await NoteAsync([change], deadline);
-        // The date of a retry is checked again: a node that was cut off has heard the other clocks by now (rule R148).
+        // Recheck the time of the first attempt: a node that was cut off may only now have learned of a clock jump
+        // (rule R148).
         change = cluster.RetryLog.WithoutDoubtfulDate(change);
         var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
         var failed = default(NodeSet);
@@ -45,7 +48,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             var result = await ownerClient.ChangeAsync(owner, key, new Dispatch(change, fence), deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
-            // An owner that has not answered in all that time would not close the fence in the one round that is left.
+            // An owner that has been silent until the deadline would not answer an outcome lookup in the one remaining
+            // round.
             if (cluster.Clock.IsPast(deadline) && result is WriteResult.Unknown { IsOwnerSilent: true })
                 failed = failed.With(owner);
 
@@ -53,7 +57,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             if (result is WriteResult.Unknown unknown && !isOutOfTime && CanResolve(change, unknown))
                 (result, failed) = await CloseFenceAsync(new(key, change, fence, sentAt, unknown), failed, deadline);
 
-            // Another dispatch follows only a fence report: this one was not applied, and never will be (rule R68).
+            // Dispatch again only after a fence report, which proves that this dispatch was not applied and never will
+            // be (rule R68).
             if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
             if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
@@ -98,15 +103,18 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// finds out whether it was applied already (rule R69).
     /// </summary>
     /// <returns>
-    /// Its outcome, with a report if it was not applied and never will be; and the nodes that have failed by then.
+    /// The outcome, which carries a fence report if the dispatch was not applied and never will be; and the nodes that
+    /// have failed so far.
     /// </returns>
     private async Task<(WriteResult, NodeSet)> CloseFenceAsync(Doubt doubt, NodeSet failed, Deadline deadline)
     {
         var fence = doubt.Fence;
 
-        // If the log has a retry of this change, the doubt may be about that attempt, which no fence of ours covers.
+        // If the retry log lists this change, the unknown outcome may concern another attempt, which this fence does
+        // not cover.
         if (doubt.Unknown.IsForgotten && await MayBeNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
-        // A proposer that says "forgotten" has ended the dispatch itself: any term will do.
+        // A proposer that reports "forgotten" will not propose the dispatch again, so the lookup can run under any
+        // term.
         var closing = fence with { Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = new OutcomeLookup(doubt.Change.Id, doubt.Change.Fingerprint, closing);
 
@@ -140,17 +148,19 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// </summary>
     private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
     {
-        // A clear takes all ids of a key with it, and so does the erasing of a tombstone that is this old.
+        // A clear removes all operation ids of a key. So does erasing its tombstone, which is possible after the grace
+        // period.
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
         if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
-        // If the clocks were set meanwhile, a node that has not noticed may have taken the mark for a wrong time, and
-        // lowered it (rule R151).
+        // If the clocks jumped meanwhile, a node that has not noticed may have mistaken the id's timestamp for a future
+        // one, and lowered it. The search must then go all the way back (rule R151).
         if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - doubt.SentAt))
             fence = fence with { Mark = Change.SentLongAgo };
         var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
         var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
 
-        // "Not applied" needs every id back to the fence's mark. Otherwise the id could be among those that are lost.
+        // "Not applied" is certain only if the search covered every id back to the time in the fence. Otherwise the id
+        // could be among those that are lost.
         return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
     }
 
@@ -162,6 +172,6 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         await cluster.ReadRetryLogAsync(deadline) is not { } log || !log.FirstSentAfter(change).IsNone;
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
-    /// <param name="SentAt">On <see cref="OperationClock.Now"/>.</param>
+    /// <param name="SentAt">When the dispatch was sent, on <see cref="OperationClock.Now"/>.</param>
     private sealed record Doubt(Key Key, Change Change, Fence Fence, long SentAt, WriteResult.Unknown Unknown);
 }

@@ -8,11 +8,11 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Linearizable reads of one key. A get asks the key's owner as one of its majority, and there the grain answers
-/// (rule R123).
+/// Serves linearizable reads of one key. The majority that a get asks includes the key's owner, where the key's grain
+/// answers (rule R123).
 /// </summary>
 /// <remarks>
-/// Gets do not share reads: on a busy key the accepts take most of the time, even with nine gets for each put.
+/// Concurrent gets are not coalesced: on a busy key, accepts take most of the time, even with nine gets for each put.
 /// </remarks>
 internal sealed class KeyReads(
     ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
@@ -37,7 +37,7 @@ internal sealed class KeyReads(
             ?? await ownerClient.ReadAsync(key, deadline);
     }
 
-    /// <summary>Answers the get of a peer that takes this node for the owner.</summary>
+    /// <summary>Answers a get from a peer that considers this node the key's owner.</summary>
     public void Answer(PeerRequest.GrainRead request, Action<PeerReply> reply)
     {
         var key = request.Read.Key;
@@ -63,8 +63,8 @@ internal sealed class KeyReads(
     }
 
     /// <summary>
-    /// Decides whether the key's grain answers a get: it does if it is active, or the budget allows its activation.
-    /// Otherwise the second read of an idle key activates the grain, and does not wait for that.
+    /// Decides whether the key's grain answers a get: it does if it is active, or if the activation budget allows
+    /// activating it. Otherwise a second read of the key activates the grain in the background.
     /// </summary>
     /// <param name="activeKey">The key's state if its grain is active.</param>
     private bool UsesGrain(IKeyGrains grains, Key key, out ActiveKey? activeKey)
@@ -72,13 +72,17 @@ internal sealed class KeyReads(
         activeKey = local.Cache.FindActive(key);
         if (activeKey is not null) return true;
 
-        // A peer may take this node for the owner while placement does not. A grain elsewhere could not answer.
+        // A peer may consider this node the owner while grain placement does not. A grain on another node could not
+        // answer.
         if (!key.IsClusterMetadata && local.Activations.TryTake() && owners.OwnerOf(key) == cluster.Self) return true;
         if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
         return false;
     }
 
-    /// <summary>A peer's get at the grain. An entry that the peer has is not sent, and none is sent twice.</summary>
+    /// <summary>
+    /// A peer's get, as passed to the grain. The reply omits an entry that the peer already has, and never contains the
+    /// same entry twice.
+    /// </summary>
     private sealed class PeerRead(PeerRequest.GrainRead request, Action<PeerReply> reply) : IGrainRead
     {
         public long Epoch => request.Read.Epoch;

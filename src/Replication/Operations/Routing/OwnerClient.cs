@@ -9,17 +9,19 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Takes an operation to the owner of its key (rules R17 and R110), which is this node or a peer.
-/// <see cref="OwnerServer"/> is the other end.
+/// Delivers an operation to the owner of its key (rules R17 and R110), which is this node or a peer. At a peer,
+/// <see cref="OwnerServer"/> receives it.
 /// </summary>
 internal sealed class OwnerClient(
     ClusterContext cluster, KeyOwners owners, KeyOperations operations, PeerLinks links, SoleWriters writers,
     RowFetcher rows)
 {
-    /// <summary>How long an owner may answer after the deadline: an answer is better than a timeout.</summary>
+    /// <summary>
+    /// How long after the deadline to keep waiting for the owner, because a late response is better than a timeout.
+    /// </summary>
     private static readonly TimeSpan ReplyMargin = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Milliseconds before a proposer of this node is asked again for a step.</summary>
+    /// <summary>Milliseconds to wait before retrying a lock step at this node's own proposer.</summary>
     private const int StepPause = 10;
 
     /// <summary>Sends a change or an outcome lookup once: to the given owner, or to a proposer of this node.</summary>
@@ -121,10 +123,10 @@ internal sealed class OwnerClient(
         };
 
     /// <summary>
-    /// Sends an operation in the stream that carries the protocol: request and answer travel in frames that are sent
-    /// anyway.
+    /// Sends an operation to the owner over the peer stream, where the request and its response share frames with the
+    /// Paxos messages.
     /// </summary>
-    /// <param name="request">It gets its deadline here.</param>
+    /// <param name="request">The request. This method sets its deadline.</param>
     /// <returns>Null if nothing was sent, because the owner is this node or is suspected.</returns>
     private Task<PeerReply?> SendAsync(NodeId owner, PeerRequest.ForOwner request, Deadline deadline)
     {
@@ -135,7 +137,7 @@ internal sealed class OwnerClient(
         var span = request is PeerRequest.Forward
             ? NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, owner)
             : null;
-        // A clock that was never set shows 1970, and the wire has no earlier time.
+        // A clock that was never set shows 1970, and the wire format has no negative times.
         request = request with { Deadline = Math.Max(0, link.UnixNow + left), Trace = span?.Context };
         if (!link.TrySend(request, span?.EndingWith(reply) ?? reply, TimeSpan.FromMilliseconds(left) + ReplyMargin))
             done.SetResult(null);

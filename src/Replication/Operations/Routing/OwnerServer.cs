@@ -7,8 +7,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Operations.Routing;
 
 /// <summary>
-/// Carries out what peers forward to this node. It acts as the owner whatever its own view is: views differ for
-/// moments, and a second hop would not help.
+/// Runs the operations that peers forward to this node. It acts as the owner even if it considers another node the
+/// owner: such disagreements are brief, and a second hop would not help.
 /// </summary>
 internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operations)
 {

@@ -45,7 +45,7 @@ internal sealed class Coordinator(
         _queue ?? Interlocked.CompareExchange(ref _queue, new(cluster, ExecuteAsync, OutOfTime), null) ?? _queue;
 
     /// <summary>Runs a transaction, or finds the result of its earlier attempt.</summary>
-    /// <param name="deadline">One more round may be spent on the outcome.</param>
+    /// <param name="deadline">The deadline. One more round may follow it, to determine the outcome.</param>
     public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
@@ -61,8 +61,9 @@ internal sealed class Coordinator(
         if (result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
             result = cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result);
 
-        // An earlier attempt may be what made the keys too large. A refusal would hide its commit (rule R109). The
-        // writes are measured only after such an attempt has been ruled out.
+        // An earlier attempt may itself have made the keys too large, and a rejection would hide its commit
+        // (rule R109). Oversized writes need no such search: they are measured only after an earlier attempt has been
+        // ruled out.
         if (result is WriteResult.TooLong && !ReferenceEquals(result, TransactionPlan.TooMuchWritten)
             && stamp.Change.Fingerprint != 0)
             return await _instant.FindEarlierAsync(plan, stamp, deadline) ?? result;
@@ -76,7 +77,7 @@ internal sealed class Coordinator(
     /// <returns>Null once the retries among them are in the retry log (rule R104).</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
     {
-        // The copy is made current before the keys are locked, so that others do not wait for that.
+        // Refresh the cached retry log before locking the keys, so that other operations do not wait for that read.
         if (!requests.Any(request => request.IsRetry))
             return await cluster.GetRetryLogAsync([], [], deadline) is null ? cluster.Refusals.Unanswered : null;
         if (cluster.Refusals.NoRoom is { } noRoom) return noRoom;
@@ -97,7 +98,7 @@ internal sealed class Coordinator(
         }
 
         // The transaction only reads, or its comparisons will probably fail (rule R101). An unknown outcome is not
-        // final here: a lock also finds out whether a key without an entry can have lost ids.
+        // final here: locking a key without an entry also reveals whether operation ids can have been erased with it.
         if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown)
         {
             // If the read failed although a majority is reachable, large histories are a likely cause.
@@ -106,7 +107,8 @@ internal sealed class Coordinator(
             return await _size.RefusalAsync(plan, cluster.Clock.RoundEnd) ?? read;
         }
 
-        // Only locks can decide it now. The caller of an optional transaction runs its commands one by one instead.
+        // Only locks can decide the transaction now. If it is optional, its caller runs the commands one by one
+        // instead.
         if (plan.Sharing == Sharing.Optional) return Starved;
         if (await _size.RefusalAsync(plan, deadline) is { } refusal) return refusal;
         return await LockAsync(plan with { IsOutdated = null }, stamp, deadline) ?? Starved;
@@ -128,12 +130,14 @@ internal sealed class Coordinator(
             members.ForEach(member => member.SetResult(null));
             return;
         }
-        // One member that is almost out of time must not fail the others, nor wait for as long as they may.
+        // A transaction that is almost out of time must not fail the rest of its group, nor wait until their later
+        // deadlines.
         var deadline = cluster.Clock.RoundEnd
             .NotBefore(members.MinBy(one => one.Deadline.Milliseconds)!.Deadline)
             .NotAfter(members.MaxBy(one => one.Deadline.Milliseconds)!.Deadline);
 
-        // In a standing queue, every group would begin just before its deadline, lock its keys, and abort.
+        // Under sustained backlog, a group needs time left to start. Otherwise every group would begin just before its
+        // deadline, lock its keys, and abort.
         var isBacklogged = IsBacklogged;
         var needed = isBacklogged ? Math.Min(cluster.Timing.Round, cluster.Timing.Operation / 2) * 3 / 4 : 0;
         var lastStart = new Deadline(deadline.Milliseconds - needed);
@@ -150,7 +154,10 @@ internal sealed class Coordinator(
             .ForEach(member => member.SetResult(cluster.Refusals.MostSpecific(isBacklogged ? Backlogged : NotBegun)));
     }
 
-    /// <summary>Blames overload if all slots are in use. Transactions that wait for one busy key need few.</summary>
+    /// <summary>
+    /// The result of a transaction that timed out in the queue: overload if all commit slots are in use, and otherwise
+    /// contention, because transactions that wait for one busy key use few slots.
+    /// </summary>
     private WriteResult OutOfTime() =>
         cluster.Refusals.MostSpecific(IsBacklogged && Slots.Users >= SlotExecution.Slots ? Backlogged : Starved);
 

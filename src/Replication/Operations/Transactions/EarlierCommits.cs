@@ -8,10 +8,13 @@ namespace OrleansKv.Replication.Operations.Transactions;
 internal static class EarlierCommits
 {
     /// <summary>Looks for an earlier attempt of a transaction in the entries that it has locked or read.</summary>
-    /// <param name="stamp">Has the id and the times of the transaction.</param>
-    /// <param name="states">The states of the entries. They are given their <see cref="KeyState.MayHaveLost"/>.</param>
+    /// <param name="stamp">The transaction's operation id and timestamps.</param>
+    /// <param name="states">
+    /// The states of the entries. This method sets their <see cref="KeyState.MayHaveLost"/>.
+    /// </param>
     /// <returns>
-    /// A result if the transaction must not run, otherwise null; and the stamp after its lookup in the retry log.
+    /// A result if the transaction must not run, otherwise null; and the id and timestamps as updated from the retry
+    /// log.
     /// </returns>
     public static async ValueTask<(WriteResult? Earlier, ChangeAttempt Stamp)> FindAsync(
         ClusterContext cluster, TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, KeyState[] states,
@@ -30,7 +33,8 @@ internal static class EarlierCommits
         var recalled = await Task.WhenAll(plan.MayWrite.Select(async index => KeyValuePair.Create(
             index, await EarlierAttempts.FindAsync(cluster, plan.Keys[index], stamp, entries[index], deadline))));
         earlier = TransactionRules.Earlier(plan, stamp, entries, recalled.ToDictionary());
-        // Its age may be too low, so no other key rules out an attempt whose id was found (rule R125).
+        // The id was found among a key's dropped ids, so an attempt was applied. Other keys cannot rule that out,
+        // because the client may have understated the retry's age (rule R125).
         if (isDropped) earlier ??= OutcomeTable.Forgotten;
         var isOpen = earlier is WriteResult.Unknown
             && recalled.Any(key => ReferenceEquals(key.Value, EarlierAttempts.Unanswered));

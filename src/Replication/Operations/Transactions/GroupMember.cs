@@ -4,21 +4,23 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// A transaction that needs locks. Until it has a result, it returns to the queue after each execution. The result is
-/// null if its comparisons will probably fail: it should then read without blocking others.
+/// A transaction that is queued to run under locks, possibly in a group commit. It returns to the queue after each
+/// execution until it has a result. The result is null if its comparisons will probably fail: it should then read
+/// without blocking others.
 /// </summary>
 internal sealed class GroupMember(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public TransactionPlan Plan => plan;
 
-    /// <summary>The id and the times of the transaction, for recognizing retries.</summary>
+    /// <summary>The transaction's operation id and timestamps, for recognizing retries.</summary>
     public ChangeAttempt Stamp => stamp;
 
     public Deadline Deadline => deadline;
 
     /// <summary>
-    /// The outcome of the member's commit. A lone caller gets it once the keys are free for its next call.
+    /// The outcome of the transaction's commit, held here until it is returned. If the transaction was the only one to
+    /// commit, that happens once the queue has freed its keys, so that the caller's next transaction need not wait.
     /// </summary>
     public WriteResult? Outcome { get; set; }
 

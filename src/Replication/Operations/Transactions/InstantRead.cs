@@ -9,8 +9,8 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>
-/// Reads several keys at one instant without writing: it gets all of them twice, and if none has changed, all had
-/// these values between the two (rule R101).
+/// Reads several keys atomically, without locks or writes. It reads all keys twice; if none has changed, they all had
+/// these values at one instant between the two reads (rule R101).
 /// </summary>
 internal sealed class InstantRead(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
@@ -20,7 +20,9 @@ internal sealed class InstantRead(
     /// </summary>
     private const int Tries = 2;
 
-    /// <summary>How many keys are read in parallel to find an earlier attempt: each value may have 1 MiB.</summary>
+    /// <summary>
+    /// How many keys are read in parallel to find an earlier attempt. Each may hold a value of 1 MiB.
+    /// </summary>
     private const int SearchedTogether = 8;
 
     private static readonly WriteResult NoMemory =
@@ -30,8 +32,8 @@ internal sealed class InstantRead(
         };
 
     /// <summary>Tries to decide a transaction without locks.</summary>
-    /// <param name="stamp">Has the id and the times of the transaction.</param>
-    /// <param name="first">The states from which the further keys of the plan were named.</param>
+    /// <param name="stamp">The transaction's operation id and timestamps.</param>
+    /// <param name="first">If the plan chose additional keys from the states of its first keys, those states.</param>
     /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
     public async Task<WriteResult?> TryAsync(
         TransactionPlan plan, ChangeAttempt stamp, Deadline deadline, KeyState[]? first = null)
@@ -52,14 +54,14 @@ internal sealed class InstantRead(
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxValueBytes)
                 return TransactionRules.TooMuchRead(plan);
 
-            // The further keys were derived from states that have changed since, so they may be the wrong ones.
+            // The additional keys were chosen from states that have changed since, so they may be the wrong keys.
             if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
             var elapsed = cluster.Clock.Now - began;
             if (states.Length == 1
                 || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
                 return await DecideAsync(plan, stamp, got!, states, deadline);
             before = states;
-            // A receipt needs no single instant.
+            // The keys kept changing, but the stored result of an earlier attempt can be found without an atomic read.
             if (gets == Tries && plan.MayBeRetried)
                 return (await EarlierCommits.FindAsync(
                     cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
@@ -69,7 +71,7 @@ internal sealed class InstantRead(
 
     /// <summary>
     /// Looks for an earlier attempt of a transaction whose keys are too large to be read together. Only the keys that
-    /// it may write can have its id, and a receipt needs no single instant.
+    /// it may write can have its id, and they need not be read atomically.
     /// </summary>
     /// <returns>Null if no earlier attempt has committed.</returns>
     public async Task<WriteResult?> FindEarlierAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
@@ -134,7 +136,9 @@ internal sealed class InstantRead(
     /// <summary>
     /// Reads all keys in one round. An entry of this replica is chosen if a majority has its ballot (rule R20).
     /// </summary>
-    /// <param name="known">The rows that earlier rounds have read: a ballot names one entry.</param>
+    /// <param name="known">
+    /// The rows that earlier rounds have read. An unchanged ballot means an unchanged entry, which is not read again.
+    /// </param>
     /// <returns>The entries, with null for each that is not proven; null if the values are too large.</returns>
     private async Task<ProvenEntry?[]?> ProveTogetherAsync(
         TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known, HeldValues? held = null)
@@ -177,7 +181,7 @@ internal sealed class InstantRead(
         : replica.TryReadRow(key, out var row) && row?.Holds(accepted, epoch) is true ? new(row.Entry?.WithoutPast())
         : null;
 
-    /// <summary>A get that also shows the revision of a tombstone, and the clear epoch.</summary>
+    /// <summary>Reads a key as a get does, but also returns the revision of a tombstone, and the clear epoch.</summary>
     /// <param name="read">The chosen entry, if it is proven already.</param>
     private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline, HeldValues? held = null)
     {

@@ -46,8 +46,10 @@ public static class TransactionRules
     }
 
     /// <summary>Looks for an earlier request with the same id, under the locks (rule R102).</summary>
-    /// <param name="recalled">For each key that it may write, what the dropped ids say (rule R108).</param>
-    /// <returns>Null if there definitely was none that committed.</returns>
+    /// <param name="recalled">
+    /// For each key that the transaction may write, the result of searching its dropped operation ids (rule R108).
+    /// </param>
+    /// <returns>Null if it is certain that no earlier request has committed.</returns>
     public static WriteResult? Earlier(
         TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Dictionary<int, WriteResult?>? recalled = null)
     {
@@ -61,7 +63,8 @@ public static class TransactionRules
                 ? new WriteResult.Committed(0, false) { Value = receipt }
                 : OutcomeTable.Forgotten;
 
-        // An id without its receipt, or keys that may have dropped the id: running it again could commit it twice.
+        // If the id was found without its stored result, or the keys may have dropped the id, running the transaction
+        // again could commit it twice.
         return found.Count == 0 && (plan.IsRuledOut?.Invoke(IsUntouched) ?? plan.MayWrite.All(IsUntouched))
             ? null
             : OutcomeTable.Forgotten;
@@ -85,8 +88,8 @@ public static class TransactionRules
     }
 
     /// <summary>
-    /// Builds the writes for the commit record, with the results that a retry will get. If those do not fit into the
-    /// record, a retry ends as forgotten.
+    /// Builds the writes for the commit record, with the results that a retry will get. If the results do not fit into
+    /// the record, they are omitted, and a retry gets the outcome "forgotten".
     /// </summary>
     /// <param name="policyOf">The history policy that the write of a key carries, if any (rule R137).</param>
     internal static Dictionary<Key, LockedWrite> Writes(

@@ -5,13 +5,14 @@ using OrleansKv.Replication.Diagnostics;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Refuses messages with numbers that no cluster can have reached. One message with a number near the end of its range
-/// would otherwise stop a key, or the whole cluster, for good: nothing could follow it.
+/// Rejects peer messages with numbers that no cluster can have reached. A single number near the end of its range would
+/// otherwise block a key, or the whole cluster, permanently, because no higher number could follow it.
 /// </summary>
 /// <remarks>
-/// Counters grow by one with each event, and no cluster sees more than a million events a second. So a counter is never
-/// above the number of microseconds since 1970. A replica that was away for years accepts everything that happened
-/// meanwhile. A counter that a forged message has raised to the bound still works: the bound grows faster than it.
+/// Counters grow by one with each event, and no cluster sees more than a million events per second. So a counter never
+/// exceeds the number of microseconds since 1970. Because the bound depends only on the time, a replica that was
+/// offline for years still accepts everything that happened meanwhile. A counter that a forged message has raised to
+/// the bound also keeps working, because the bound grows faster than the counter.
 /// </remarks>
 internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 {
@@ -33,7 +34,9 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
 
     private readonly LogThrottle _throttle = new(time);
 
-    /// <summary>The highest counter that is possible now.</summary>
+    /// <summary>
+    /// Upper bound for counters in peer messages: microseconds since 1970. Larger values are rejected as corrupt.
+    /// </summary>
     internal long Highest => Math.Max(Earliest, time.GetUtcNow().ToUnixTimeMilliseconds()) * PerMillisecond;
 
     /// <returns>What is wrong with the request; null if it may be answered.</returns>
@@ -137,8 +140,8 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private string? Revision(long revision) => Grown("revision", revision, Limits.RevisionFloor);
 
     /// <summary>
-    /// Checks a counter against the limit that grows with time. Ordinary values pass without a clock reading, since
-    /// every accept has six of them.
+    /// Checks a counter against the limit that grows with time. Ordinary values pass without reading the clock, which
+    /// matters because every accept has six such numbers.
     /// </summary>
     private string? Grown(string what, long number, long from = 0) =>
         number <= Earliest * PerMillisecond ? null : Check(what, number, from + Highest);

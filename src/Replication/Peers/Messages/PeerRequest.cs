@@ -22,8 +22,8 @@ public abstract record PeerRequest
     public virtual bool IsOfConfiguration { get; }
 
     /// <summary>
-    /// The configuration epoch in which the sender counts the answer; a replica in another one refuses (rule R45). Not
-    /// part of a message on the wire, since its frame has it.
+    /// The epoch of the sender's voter configuration. A replica in a different configuration rejects the request
+    /// (rule R45). On the wire, the epoch is part of the frame, not of the message.
     /// </summary>
     public long ConfigurationEpoch { get; init; }
 
@@ -43,7 +43,7 @@ public abstract record PeerRequest
         public static readonly Ping Instance = new();
     }
 
-    /// <summary>Says that the status of the sender has changed, before the receiver pings again.</summary>
+    /// <summary>Announces a change in the sender's status, without waiting for the receiver's next ping.</summary>
     public sealed record News(NodeId Node, PeerStatus Status) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for the rows stored after a change number.</summary>
@@ -56,7 +56,9 @@ public abstract record PeerRequest
     /// <param name="Values">The most rows with a value to return.</param>
     public sealed record Rows(KeySelection Keys, int Values) : PeerRequest(Counts.InConfiguration)
     {
-        /// <summary>Deleted keys with a history may be left out (rule R64). Never sent to a peer.</summary>
+        /// <summary>
+        /// Whether deleted keys that have a history may be left out (rule R64). Never sent to a peer.
+        /// </summary>
         internal bool SkipsHistories { get; init; }
     }
 
@@ -86,8 +88,8 @@ public abstract record PeerRequest
         public bool WithEntries { get; init; }
 
         /// <summary>
-        /// Whether deleted keys with a history may be left out (rule R64). The size says so, because release 0.6 knows
-        /// no flag for it, and asks for <see cref="MaxBytes"/> when it lists histories.
+        /// Whether deleted keys that have a history may be left out (rule R64). This is encoded in the size limit,
+        /// because release 0.6 has no flag for it, and asks for <see cref="MaxBytes"/> when it lists histories.
         /// </summary>
         public bool SkipsHistories => Bytes < MaxBytes && Snapshot == 0;
 
@@ -109,7 +111,7 @@ public abstract record PeerRequest
     internal sealed record Census(KeySelection Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>Asks for a digest of the next rows of a snapshot, in any configuration (rule R140).</summary>
-    /// <param name="Limit">The most rows with an entry that it covers.</param>
+    /// <param name="Limit">The maximum number of rows with an entry that the digest covers.</param>
     internal sealed record Block(KeySelection Keys, int Limit, long Snapshot) : PeerRequest(Counts.Anywhere)
     {
         /// <summary>
@@ -135,7 +137,7 @@ public abstract record PeerRequest
     /// <summary>Asks for a hash of the values in a range of keys, as they are on the disk (rule R53).</summary>
     public sealed record Digest(string? After, string? UpTo) : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>Asks for what is on the disk for these keys (rule R53).</summary>
+    /// <summary>Asks for the rows of these keys as they are on the disk, to compare replicas (rule R53).</summary>
     public sealed record Copies(IReadOnlyList<Key> Keys) : PeerRequest(Counts.InConfiguration);
 
     /// <summary>
@@ -167,8 +169,8 @@ public abstract record PeerRequest
         : PeerRequest(Counts.InConfiguration)
     {
         /// <summary>
-        /// The pages of rows that one digest covers. Reading them takes a few milliseconds, in which clients rarely
-        /// change one of the rows.
+        /// The number of pages of rows that one digest covers. Reading them takes only a few milliseconds, so clients
+        /// rarely change a row meanwhile.
         /// </summary>
         public const int Pages = 4;
 
@@ -234,7 +236,9 @@ public readonly record struct KeySelection(KeySpan Span, bool Descending, bool S
     public static KeySelection Of(ListQuery query) => new(
         KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));
 
-    /// <returns>What is left after a scan has covered its first part; null: nothing.</returns>
+    /// <returns>
+    /// The keys that remain after a scan has covered the first part of the range; null if none remain.
+    /// </returns>
     public KeySelection? Beyond(KeySpan covered) =>
         covered == Span ? null : this with { Span = Span.Beyond(Descending ? covered.From : covered.To!, Descending) };
 }
