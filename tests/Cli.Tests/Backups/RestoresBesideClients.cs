@@ -198,7 +198,9 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         await _from.RunAsync("backup", File);
     }
 
-    /// <summary>The head is restored and settled. The entries are restored too, but the answer never arrives.</summary>
+    /// <summary>
+    /// The sequence's head is restored and acknowledged. The entries are restored too, but that response never arrives.
+    /// </summary>
     private async Task InterruptAsync(string[] scope)
     {
         var (terminal, parts) = (_to.Terminal(), 0);

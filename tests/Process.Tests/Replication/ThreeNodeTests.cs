@@ -98,7 +98,9 @@ public sealed class ThreeNodeTests(PatientCluster shared, ITestOutputHelper outp
         await AllShowAsync(cluster.Nodes, "k", "1");
     }
 
-    /// <summary>A write that a request to a dying node left unsettled is made again.</summary>
+    /// <summary>
+    /// Writes a key, and retries while the response is 503 or 504, as it may be when a node is dying.
+    /// </summary>
     private static async Task<Answer> WriteAsync(Node node, string key, string json)
     {
         Answer? answer = null;

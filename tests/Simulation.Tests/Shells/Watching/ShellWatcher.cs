@@ -114,8 +114,8 @@ internal sealed class ShellWatcher(ShellWorld world)
 }
 
 /// <summary>
-/// The clients that watch. Some lose their connection and come back when everything has settled, so that no later event
-/// hides what their tokens skip.
+/// The watchers. Some lose their connection and reconnect only once the cluster is quiet, so that no later event hides
+/// a change that their tokens skip.
 /// </summary>
 internal sealed class ShellWatchers(ShellWorld world)
 {
