@@ -72,6 +72,10 @@ public sealed record TransactionPlan(
     /// operation ids. Each lock carries its whole entry, and a stream to a peer drops messages once 32 MiB are queued.
     /// </summary>
     public long MaxLockedBytes => Math.Min(MaxReadBytes, int.MaxValue) + (8 * Limits.ValueBytes);
+
+    /// <summary>Returns the plan with a wait at this node added to the age of every retry in it (rule R60).</summary>
+    public TransactionPlan After(TimeSpan wait) =>
+        this with { Identity = Identity.After(wait), Requests = [.. Requests.Select(request => request.After(wait))] };
 }
 
 /// <summary>How a transaction behaves when other transactions need the same keys.</summary>

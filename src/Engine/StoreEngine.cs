@@ -130,7 +130,7 @@ public sealed class StoreEngine(
                 return new WriteResult.NotApplied(
                     "Too many large transactions are waiting at this node: send fewer at a time.");
             if (Admission.IsStopping) return new WriteResult.NotApplied("The node is stopping: use another node.");
-            plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
+            plan = plan.After(time.GetElapsedTime(arrived));
             cancellation = CancellationToken.None; // it continues without its client, and must keep its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;

@@ -109,8 +109,7 @@ public sealed class NodeStore : INodeStore
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
             if (plan.MayWrite.Count > 0)
             {
-                if (_gate.MustFinishClear)
-                    plan = plan with { Identity = plan.Identity.After(await _gate.WaitForClearAsync(end)) };
+                if (_gate.MustFinishClear) plan = plan.After(await _gate.WaitForClearAsync(end));
                 if (RefusalOfWrite(end) is { } refusal) return result = refusal;
             }
             return result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
