@@ -98,7 +98,7 @@ public sealed class ConversionTests : IDisposable
     [InlineData("DELETE FROM log WHERE id = (SELECT max(id) - 1 FROM log)", "is missing")]
     [InlineData("DELETE FROM log", "the log ends at change 0")]
     [InlineData("UPDATE registers SET record = substr(record, 2)", "checksum")]
-    [InlineData("UPDATE registers SET key = x'41' WHERE change = 4", "is different")]
+    [InlineData("UPDATE registers SET key = x'41' WHERE change = 4", "does not match its key or number")]
     [InlineData("DELETE FROM registers WHERE change = 4", "30 rows were expected, 29 were found")]
     [InlineData("DELETE FROM meta", "identity is missing")]
     [InlineData("PRAGMA user_version = 9", "format version 9")]
