@@ -130,12 +130,12 @@ public sealed class StoreEngine(
                 return new WriteResult.NotApplied(
                     "Too many large transactions are waiting at this node: send fewer at a time.");
             if (Admission.IsStopping) return new WriteResult.NotApplied("The node is stopping: use another node.");
-            plan = plan with { Identity = plan.Identity.After(time.GetElapsedTime(arrived)) };
             cancellation = CancellationToken.None; // it runs on if its client leaves, so it keeps its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
         using var place = needsRoom ? await Admission.PlaceAsync(0, caller.Client) : null;
         if (needsRoom && place is null) return Overloaded;
+        if (turn is not null || needsRoom) plan = plan.After(time.GetElapsedTime(arrived));
         var stored = plan with
         {
             Keys = caller.Application is null ? plan.Keys : [.. plan.Keys.Select(key => Stored(caller, key))],
