@@ -33,6 +33,12 @@ public sealed class DroppedIds
     private const int MaxBlocks = 256;
 
     /// <summary>
+    /// How many consecutive blocks share a Bloom filter. Every first attempt on a busy key misses in all filters, and
+    /// each probe is a CPU cache miss.
+    /// </summary>
+    private const int BlocksPerFilter = 16;
+
+    /// <summary>
     /// The most bytes kept for one change, which is enough for the results of an ordinary transaction.
     /// </summary>
     private const int LongestChange = 512;
@@ -68,7 +74,7 @@ public sealed class DroppedIds
         var last = Math.Min(later.Since, chosen.Revision);
         lock (_blocks)
         {
-            var (to, ids, _) = BlockWithRoom(later.Applied.LatestTime);
+            var (to, ids, _, _) = BlockWithRoom(later.Applied.LatestTime);
             var start = to.Length;
             to.Text(key.Text);
             chosen.Applied.WriteUpTo(to, last, LongestChange, ids);
@@ -88,10 +94,13 @@ public sealed class DroppedIds
         var change = attempt.Change;
         if (!change.Id.IsFromClient || chosen.SinceTime == 0) return null;
         lock (_blocks)
-            for (var block = _blocks.Count - 1; block >= 0; block--)
-                if (_blocks[block].Ids.MayHave(change.Id)
-                    && FindIn(_blocks[block].Records.Written, key, chosen.Epoch, change) is { } found)
+            for (var index = _blocks.Count - 1; index >= 0; index--)
+            {
+                var block = _blocks[index];
+                if (!block.Ids.MayHave(change.Id)) index -= block.EarlierSharers;
+                else if (FindIn(block.Records.Written, key, chosen.Epoch, change) is { } found)
                     return IsReused(found) ? null : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+            }
         return null;
 
         // A quiet store keeps its ids for days, and a program may use the same ones again in its next run.
@@ -178,14 +187,18 @@ public sealed class DroppedIds
             _blocks.RemoveAt(0);
         }
         evicted?.Records.Clear();
-        evicted?.Ids.Clear();
-        _blocks.Add(new(evicted?.Records ?? new(BlockBytes), evicted?.Ids ?? new(), now));
+        var records = evicted?.Records ?? new(BlockBytes);
+        _blocks.Add(_blocks is [.., { EarlierSharers: < BlocksPerFilter - 1 } last]
+            ? new(records, last.Ids, last.EarlierSharers + 1, now)
+            : new(records, new(), 0, now));
         return _blocks[^1];
     }
 
-    /// <summary>A buffer of records, with a Bloom filter of the ids in them.</summary>
-    /// <param name="OpenedAt">The time of the change that opened it.</param>
-    private sealed record Block(ByteWriter Records, IdFilter Ids, long OpenedAt);
+    /// <summary>A buffer of records.</summary>
+    /// <param name="Ids">A Bloom filter of the ids in this block and in the neighbors that share the filter.</param>
+    /// <param name="EarlierSharers">How many preceding blocks share the filter, including evicted ones.</param>
+    /// <param name="OpenedAt">The time of the change that opened the block.</param>
+    private sealed record Block(ByteWriter Records, IdFilter Ids, int EarlierSharers, long OpenedAt);
 
     /// <summary>
     /// The end of a record. The record has all changes above <paramref name="Since"/>, up to <paramref name="Last"/>.

@@ -2,11 +2,11 @@ namespace OrleansKv.Consensus;
 
 /// <summary>
 /// A blocked Bloom filter (F. Putze, P. Sanders and J. Singler, 2007) of the ids that clients chose. All bits of an id
-/// are in one word, so a question reads memory once. With 3,000 ids, it admits about one other id in 5,000.
+/// are in one word, so a question reads memory once. With 48,000 ids, it admits about one other id in 5,000.
 /// </summary>
 internal sealed class IdFilter
 {
-    private const int Words = 2048;
+    private const int Words = 32 * 1024;
     private const int BitsOfId = 6;
 
     /// <summary>
@@ -20,8 +20,6 @@ internal sealed class IdFilter
     }
 
     public bool MayHave(OperationId id) => _words is { } words && (~words[id.High % Words] & BitsOf(id)) == 0;
-
-    public void Clear() => _words.AsSpan().Clear();
 
     /// <summary>
     /// The bits that an id sets in its word. They are taken from the id itself, which is already a hash.

@@ -43,6 +43,19 @@ public sealed class DroppedIdsTests
         Assert.Null(_dropped.Find(Keys[0], new(Change.Increment(IdOf(0, 99_999), 1)), _entries[0]));
     }
 
+    /// <summary>The ids fill more blocks than share one Bloom filter, so a search has to skip some of them.</summary>
+    [Fact]
+    public void An_id_is_found_in_any_block_of_any_filter()
+    {
+        Write(changes: 80_000, millisecondsEach: 0, Hashed);
+        for (var number = 1; number < 79_000; number += 499)
+            Assert.Equal(
+                new WriteResult.Committed(number, number == 1, number),
+                _dropped.Find(Keys[0], new(Change.Increment(Hashed(0, number), 1)), _entries[0]));
+
+        static OperationId Hashed(int key, long number) => IdempotencyKeys.ToOperationId(Keys[key], $"{number}");
+    }
+
     [Fact]
     public void An_id_may_be_used_again_after_a_clear_and_without_an_age_after_five_minutes()
     {
@@ -58,13 +71,13 @@ public sealed class DroppedIdsTests
     }
 
     [Fact]
-    public void The_filter_of_a_block_has_all_of_its_ids_and_few_others()
+    public void A_full_filter_has_all_of_its_ids_and_few_others()
     {
-        var ids = Enumerable.Range(0, 53_000).Select(n => IdempotencyKeys.ToOperationId(Keys[0], $"{n}")).ToArray();
+        var ids = Enumerable.Range(0, 98_000).Select(n => IdempotencyKeys.ToOperationId(Keys[0], $"{n}")).ToArray();
         var filter = new IdFilter();
-        foreach (var id in ids[..3000]) filter.Add(id);
-        Assert.All(ids[..3000], id => Assert.True(filter.MayHave(id)));
-        Assert.InRange(ids[3000..].Count(filter.MayHave), 0, 25);
+        foreach (var id in ids[..48_000]) filter.Add(id);
+        Assert.All(ids[..48_000], id => Assert.True(filter.MayHave(id)));
+        Assert.InRange(ids[48_000..].Count(filter.MayHave), 0, 25);
     }
 
     private static OperationId IdOf(int key, long number) => new(ulong.MaxValue - (ulong)key, (ulong)number);
@@ -72,15 +85,16 @@ public sealed class DroppedIdsTests
     private Recollection Recall(int key, OperationId id) =>
         _dropped.Recall(new(Keys[key], id, 0, new(1), _entries[key].Horizon));
 
-    private void Write(int changes, int millisecondsEach)
+    private void Write(int changes, int millisecondsEach, Func<int, long, OperationId>? idOf = null)
     {
+        idOf ??= IdOf;
         for (var random = new Random(1); _entries.Min(entry => entry.Revision) < changes;)
         {
             var key = random.Next(Keys.Length);
             var before = _entries[key];
             _entries[key] = Batch.Apply(before, Enumerable.Range((int)before.Revision + 1, random.Next(1, 17)).Select(
                 n => new Proposal(
-                    Change.Increment(IdOf(key, n), 1) with { SentBy = 9 + (n * millisecondsEach) }, 0))).Entry;
+                    Change.Increment(idOf(key, n), 1) with { SentBy = 9 + (n * millisecondsEach) }, 0))).Entry;
             _dropped.Add(Keys[key], before, _entries[key]);
         }
     }
