@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using System.Text.Unicode;
 
 namespace OrleansKv.Consensus.Binary;
 
@@ -10,6 +11,7 @@ namespace OrleansKv.Consensus.Binary;
 public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     private const string TooShort = "The data is truncated.";
+    private const string NotUtf8 = "A text is not UTF-8.";
 
     /// <summary>The index of the last byte that a 64-bit number can take in LEB128 encoding.</summary>
     private const int LastByteOfNumber = 9;
@@ -98,7 +100,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     /// <summary>Validates and skips a value without copying its bytes.</summary>
     public void SkipValue()
     {
-        Text(Limits.ContentTypeBytes);
+        if (!Utf8.IsValid(Bytes(Limits.ContentTypeBytes))) throw new CodecException(NotUtf8);
         Bytes(Limits.ValueBytes);
     }
 
@@ -115,7 +117,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         }
         catch (DecoderFallbackException)
         {
-            throw new CodecException("A text is not UTF-8.");
+            throw new CodecException(NotUtf8);
         }
     }
 
