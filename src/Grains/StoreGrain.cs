@@ -26,7 +26,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         var instance = context.SourceId.GetHashCode();
         if (Client.Instance != instance) Client = Client with { Instance = instance };
-        await context.Invoke();
+        await StartOffScheduler(context).ConfigureAwait(false);
         if (context.Result is IBudgetedAnswer answer) UnsentAnswer.Charge(engine, answer);
     }
 
@@ -120,6 +120,19 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>
         Task.FromResult(view.Status with { BusyKeys = engine.Sampler.Busiest(Client.Grant) });
+
+    /// <summary>
+    /// Starts a call on this thread, but lets it continue on the thread pool. The engine is thread-safe, and on the
+    /// grain's scheduler each of its awaits would allocate a task, and all clients' calls would run one at a time.
+    /// </summary>
+    private static Task StartOffScheduler(IIncomingGrainCallContext context)
+    {
+        var start = new Task<Task>(static call => ((IIncomingGrainCallContext)call!).Invoke(), context);
+        start.RunSynchronously(TaskScheduler.Default);
+#pragma warning disable RS0030 // the task has ended
+        return start.Result;
+#pragma warning restore RS0030
+    }
 
     private Key KeyOf(string key) => ClientCalls.KeyOf(engine, key, mustExist: true);
 }
