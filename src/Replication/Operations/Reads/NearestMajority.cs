@@ -23,6 +23,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private NodeSet _asked = NodeSet.Of(cluster.Self);
     private NodeSet _answered = NodeSet.Of(cluster.Self);
     private NodeSet _failed;
+    private bool _isDisposed;
 
     public Quorum Quorum { get; } = cluster.Replicas.Quorum;
 
@@ -55,7 +56,11 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     /// <summary>Drops the answers: a request that a slow peer has not answered would keep them in memory.</summary>
     public void Dispose()
     {
-        lock (_answers) _answers.Clear();
+        lock (_answers)
+        {
+            _answers.Clear();
+            _isDisposed = true;
+        }
     }
 
     /// <summary>Counts a peer as failed, so that it is neither asked nor waited for.</summary>
@@ -89,7 +94,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
         {
             if (answer is null) _failed = _failed.With(from);
             else _answered = _answered.With(from);
-            if (answer is not null) _answers.Add((from, answer));
+            if (answer is not null && !_isDisposed) _answers.Add((from, answer));
             if (Quorum.IsMet(_answered)) _majority.TrySetResult(true);
             else if (!Quorum.IsMet(Quorum.Members - _failed)) _majority.TrySetResult(false);
             if ((Quorum.Members - _answered - _failed).IsEmpty) _all.TrySetResult();
