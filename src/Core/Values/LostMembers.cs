@@ -36,9 +36,9 @@ internal sealed class LostMembers
         // With references to its parent, each object of a graph would be read back with the whole graph.
         _onlyWritten = contract.Options.ReferenceHandler is null ? [.. contract.Properties.Where(IsOnlyWritten)] : [];
         _named = contract.Properties.Select(NameOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var settled = contract.Properties.Except(_onlyWritten).Select(NameOf)
+        var readable = contract.Properties.Except(_onlyWritten).Select(NameOf)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        _unset = [.. FieldsOf(contract.Type).Where(field => !settled.Contains(NameOf(field)) && !IsIgnored(field))];
+        _unset = [.. FieldsOf(contract.Type).Where(field => !readable.Contains(NameOf(field)) && !IsIgnored(field))];
         _needsComparison = _unset.Any(field => field.IsPublic || _onlyWritten.Length > 0 || _named.Count == 0);
     }
 

@@ -30,13 +30,13 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
                 return refusal;
         if (idempotency.Age != TimeSpan.Zero)
             await engine.Store.NoteRetriesAsync(entries.Select(Creation), cancellation);
-        var fates = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
+        var outcomes = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => RestoreAsync(entry, stop),
             _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation, concurrent));
-        return new Restored(Count(Fate.Created), Count(Fate.Existing), Count(Fate.Expired), _failure);
+        return new Restored(Count(Outcome.Created), Count(Outcome.Existing), Count(Outcome.Expired), _failure);
 
-        int Count(Fate wanted) => fates.Count(fate => fate == wanted);
+        int Count(Outcome wanted) => outcomes.Count(outcome => outcome == wanted);
     }
 
     private Change Creation(BackupItem.Entry entry) => idempotency.Identify(
@@ -46,26 +46,27 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             Options = new() { IsRestore = true, SavedHistory = entry.History, IsBulk = true },
         });
 
-    private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
+    private async ValueTask<Outcome> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
-        if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
+        if (Volatile.Read(ref _failure) is not null) return Outcome.Failed;
         if (engine.Admission.IsStopping) return Fail(new WriteResult.Unknown("The node is stopping."));
         var isOverdue = entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
         // An expired value with a history is restored for the sake of that history, and then expires again.
-        if (isOverdue && entry.History.IsEmpty) return Fate.Expired;
+        if (isOverdue && entry.History.IsEmpty) return Outcome.Expired;
         var key = StoreEngine.Stored(caller, entry.Key);
-        var fate = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
-        if (fate != Fate.Failed && (entry.IsDeleted || isOverdue)) return entry.IsDeleted ? Fate.Deleted : Fate.Expired;
-        return fate == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
+        var outcome = OutcomeOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
+        if (outcome != Outcome.Failed && (entry.IsDeleted || isOverdue))
+            return entry.IsDeleted ? Outcome.Deleted : Outcome.Expired;
+        return outcome == Outcome.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
             ? await AdvanceAsync(entry, cancellation)
-            : fate;
+            : outcome;
     }
 
     /// <summary>
     /// Raises a sequence's last position to the one in the backup. It uses a transaction, because a compare-and-set
     /// could lose to concurrent pushes forever.
     /// </summary>
-    private async ValueTask<Fate> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
+    private async ValueTask<Outcome> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
     {
         var plan = new TransactionPlan([head.Key], new HashSet<int> { 0 }, (states, _) => new(
             states[0].Value is { } current && SequenceKeys.Advances(head.Value, current)
@@ -73,7 +74,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
                 : TransactionDecision.None));
         var ended = await engine.TransactAsync(caller with { Rules = FrontEndRules.Default }, plan, cancellation);
         if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
-        return ended.Value is WriteResult.Committed ? Fate.Existing : FateOf(ended.Value);
+        return ended.Value is WriteResult.Committed ? Outcome.Existing : OutcomeOf(ended.Value);
     }
 
     private static Refusal.Invalid? RefusalOfHistory(BackupItem.Entry entry)
@@ -89,22 +90,22 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         }
     }
 
-    private Fate FateOf(WriteResult result) => result switch
+    private Outcome OutcomeOf(WriteResult result) => result switch
     {
-        WriteResult.Committed => Fate.Created,
-        WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Fate.Existing,
+        WriteResult.Committed => Outcome.Created,
+        WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Outcome.Existing,
         // The outcome of the part as a whole is unknown, because other entries may have been created.
         WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
         _ => Fail(result),
     };
 
-    private Fate Fail(WriteResult result)
+    private Outcome Fail(WriteResult result)
     {
         Interlocked.CompareExchange(ref _failure, result, null);
-        return Fate.Failed;
+        return Outcome.Failed;
     }
 
-    private enum Fate
+    private enum Outcome
     {
         Created,
         Existing,

@@ -24,7 +24,7 @@ internal static class FenceMutants
             Theme = "owners",
         },
         new("a fence is closed under a term that it admits", 300, new Edit(
-            typeof(ChangeDispatcher), "CloseFenceAsync", "doubt.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
+            typeof(ChangeDispatcher), "CloseFenceAsync", "lost.Unknown.IsForgotten ? 0 : fence.Counter", "0"))
         {
             Theme = "owners",
         },

@@ -79,7 +79,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>
     /// Whether <see cref="CloseFenceAsync"/> may resolve an unknown outcome. Closing the fence shows only what became
-    /// of this dispatch, so it must not be used if the doubt may concern another attempt by the client.
+    /// of this dispatch, so it must not be used if the outcome may concern another attempt by the client.
     /// </summary>
     /// <remarks>
     /// A timeout or a lost answer concerns this dispatch. "Forgotten" has three causes in <c>Batch.Decide</c>, and the
@@ -106,24 +106,24 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// The outcome, which carries a fence report if the dispatch was not applied and never will be; and the nodes that
     /// have failed so far.
     /// </returns>
-    private async Task<(WriteResult, NodeSet)> CloseFenceAsync(Doubt doubt, NodeSet failed, Deadline deadline)
+    private async Task<(WriteResult, NodeSet)> CloseFenceAsync(LostDispatch lost, NodeSet failed, Deadline deadline)
     {
-        var fence = doubt.Fence;
+        var fence = lost.Fence;
 
         // If the retry log lists this change, the unknown outcome may concern another attempt, which this fence does
         // not cover.
-        if (doubt.Unknown.IsForgotten && await MayBeNotedAsync(doubt.Change, deadline)) return (doubt.Unknown, failed);
+        if (lost.Unknown.IsForgotten && await MayBeNotedAsync(lost.Change, deadline)) return (lost.Unknown, failed);
         // A proposer that reports "forgotten" will not propose the dispatch again, so the lookup can run under any
         // term.
-        var closing = fence with { Counter = doubt.Unknown.IsForgotten ? 0 : fence.Counter };
-        var lookup = new OutcomeLookup(doubt.Change.Id, doubt.Change.Fingerprint, closing);
+        var closing = fence with { Counter = lost.Unknown.IsForgotten ? 0 : fence.Counter };
+        var lookup = new OutcomeLookup(lost.Change.Id, lost.Change.Fingerprint, closing);
 
         // A known outcome is worth one round beyond the deadline, but only while a majority is reachable.
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
         {
-            var owner = owners.OwnerOf(doubt.Key, failed);
-            var answer = await ownerClient.ChangeAsync(owner, doubt.Key, lookup, end);
+            var owner = owners.OwnerOf(lost.Key, failed);
+            var answer = await ownerClient.ChangeAsync(owner, lost.Key, lookup, end);
 
             // The entry has the id, so the change was applied. "Forgotten" means that its returned value is gone.
             if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
@@ -131,7 +131,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             {
                 // A missing id is final only under a term above the fence. Under a lower one, the lost dispatch could
                 // still be chosen, and the next one would apply the change twice (rule R69).
-                if (report.Counter > closing.Counter) return (await JudgeAsync(doubt, fence, report, end), failed);
+                if (report.Counter > closing.Counter) return (await JudgeAsync(lost, fence, report, end), failed);
                 continue;
             }
 
@@ -139,24 +139,24 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             if (owner != cluster.Self) failed = failed.With(owner);
             else await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
         }
-        return (doubt.Unknown, failed);
+        return (lost.Unknown, failed);
     }
 
     /// <summary>
     /// Finds out whether a dispatch was applied before its fence was closed, when the entry lacks its id. The ids that
     /// the entry has dropped are searched at the replicas.
     /// </summary>
-    private async Task<WriteResult> JudgeAsync(Doubt doubt, Fence fence, FenceReport report, Deadline deadline)
+    private async Task<WriteResult> JudgeAsync(LostDispatch lost, Fence fence, FenceReport report, Deadline deadline)
     {
         // A clear removes all operation ids of a key. So does erasing its tombstone, which is possible after the grace
         // period.
         if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
-        if (cluster.Clock.Now - doubt.SentAt >= cluster.Timing.Grace) return doubt.Unknown;
+        if (cluster.Clock.Now - lost.SentAt >= cluster.Timing.Grace) return lost.Unknown;
         // If the clocks jumped meanwhile, a node that has not noticed may have mistaken the id's timestamp for a future
         // one, and lowered it. The search must then go all the way back (rule R151).
-        if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - doubt.SentAt))
+        if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - lost.SentAt))
             fence = fence with { Mark = Change.SentLongAgo };
-        var query = new IdQuery(doubt.Key, doubt.Change.Id, doubt.Change.Fingerprint, fence.Mark, report.Horizon);
+        var query = new IdQuery(lost.Key, lost.Change.Id, lost.Change.Fingerprint, fence.Mark, report.Horizon);
         var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
 
         // "Not applied" is certain only if the search covered every id back to the time in the fence. Otherwise the id
@@ -173,5 +173,5 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">When the dispatch was sent, on <see cref="OperationClock.Now"/>.</param>
-    private sealed record Doubt(Key Key, Change Change, Fence Fence, long SentAt, WriteResult.Unknown Unknown);
+    private sealed record LostDispatch(Key Key, Change Change, Fence Fence, long SentAt, WriteResult.Unknown Unknown);
 }
