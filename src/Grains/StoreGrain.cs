@@ -26,7 +26,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     {
         var instance = context.SourceId.GetHashCode();
         if (Client.Instance != instance) Client = Client with { Instance = instance };
+#pragma warning disable ORLEANS0014 // the rest uses no state of the grain
         await StartOffScheduler(context).ConfigureAwait(false);
+#pragma warning restore ORLEANS0014
         if (context.Result is IBudgetedAnswer answer) UnsentAnswer.Charge(engine, answer);
     }
 
