@@ -6,8 +6,7 @@ namespace OrleansKv.Replication.Operations;
 /// <remarks>docs/internals/protocol/stranded.md, rule R166; and retries.md, rule R60.</remarks>
 public sealed class InterruptedClearTests
 {
-/// /// <summary>Milliseconds that may pass unmeasured on a busy machine. The wait itself lasts about a
-/// second.</summary>
+    /// <summary>Milliseconds that may pass unmeasured on a busy machine. The wait lasts about a second.</summary>
     private const int Tolerance = 500;
 
     private static readonly Key K = Key.From("k");
