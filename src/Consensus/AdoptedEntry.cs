@@ -1,8 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>
-/// Collects the promises of one prepare and adopts the entry with the highest accepted ballot (rule R6).
-/// </summary>
+/// <summary>Collects a prepare's promises and adopts the entry with the highest accepted ballot (rule R6).</summary>
 public sealed class AdoptedEntry
 {
     /// <summary>The ballot of <see cref="Entry"/>.</summary>

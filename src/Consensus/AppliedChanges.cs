@@ -58,7 +58,6 @@ public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Appl
 
     /// <summary>Returns the list with a change added and the oldest one dropped.</summary>
     /// <param name="change">Newer than all others.</param>
-    /// <param name="pushedOut">The oldest change, which is dropped.</param>
     public AppliedChanges Replace(AppliedChange change, out AppliedChange pushedOut)
     {
         var rest = new ByteReader(_bytes.Span);

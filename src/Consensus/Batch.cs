@@ -70,18 +70,14 @@ public sealed class Batch
     /// <summary>Whether operations were left out because the entry is locked (rule R95).</summary>
     internal bool HasWaiters { get; private set; }
 
-    /// <summary>
-    /// The lock that the oldest waiting transaction has requested; null if no transaction is waiting.
-    /// </summary>
+    /// <summary>The lock that the oldest waiting transaction has requested; null if none is waiting.</summary>
     internal KeyLock? OldestWaiter { get; private set; }
 
     public IReadOnlyList<(Proposal Proposal, WriteResult Result, long Revision)> Items => _items;
 
     /// <summary>Decides the proposals in order, beginning with the given entry.</summary>
     /// <param name="start">The adopted or last chosen entry, or <see cref="Entry.Unwritten"/>.</param>
-    /// <param name="remembered">
-    /// The number of ids an entry keeps; at least the number of changes in the batch.
-    /// </param>
+    /// <param name="remembered">The number of ids an entry keeps; at least the number of changes in the batch.</param>
     public static Batch Apply(
         Entry start, IEnumerable<Proposal> proposals, int remembered = Limits.AppliedChanges)
     {

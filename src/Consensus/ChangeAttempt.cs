@@ -18,9 +18,7 @@ public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.Sent
     /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
     internal UnixTime ProposedAt { get; init; } = new(Change.AsOf);
 
-    /// <summary>
-    /// The version of the retry log in which the change was looked up (rule R105); null if it was not looked up.
-    /// </summary>
+    /// <summary>The version of the retry log in which the change was looked up (rule R105); null if none.</summary>
     internal LogVersion? Log { get; init; }
 
     /// <summary>The revision up to which no attempt of this retry was applied (rule R108); 0: not known.</summary>

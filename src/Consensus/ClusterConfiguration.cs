@@ -24,9 +24,7 @@ public sealed record ClusterConfiguration(
     /// <summary>The names of <see cref="Voters"/>.</summary>
     public NodeSet Current => NamesOf(Voters);
 
-    /// <summary>
-    /// The names of the voters after the change of voters in progress, or the current names if there is none.
-    /// </summary>
+    /// <summary>The voters' names after the change in progress, or the current names if there is none.</summary>
     public NodeSet Target => NamesOf(IsJoint ? Next : Voters);
 
     /// <summary>The nodes for which the change in progress adds a disk: new nodes and replacements.</summary>
@@ -48,9 +46,7 @@ public sealed record ClusterConfiguration(
     /// <summary>Whether this disk of the node has a vote.</summary>
     public bool HasMember(NodeId node, Guid disk) => DiskOf(node) == disk;
 
-    /// <summary>
-    /// Begins a change of voters: returns the joint configuration, which has both the old and the new voters.
-    /// </summary>
+    /// <summary>Begins a change of voters: returns the joint configuration of the old and new voters.</summary>
     /// <param name="newDisks">The disk ids of the nodes that are added, or whose disks are replaced.</param>
     public ClusterConfiguration Begin(NodeSet target, IReadOnlyDictionary<NodeId, Guid> newDisks) => this with
     {

@@ -38,9 +38,7 @@ public sealed class DroppedIds
     /// </summary>
     private const int BlocksPerFilter = 16;
 
-    /// <summary>
-    /// The most bytes kept for one change, which is enough for the results of an ordinary transaction.
-    /// </summary>
+    /// <summary>The most bytes kept for one change: enough for the results of an ordinary transaction.</summary>
     private const int LongestChange = 512;
 
     private const int LongestRecord = Limits.KeyBytes + (Limits.AppliedChanges * LongestChange) + 64;

@@ -1,8 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>
-/// The replicated state of one key, on which the nodes agree: its value, revision, expiry and recent changes.
-/// </summary>
+/// <summary>The replicated state of one key: its value, revision, expiry and recent changes.</summary>
 /// <param name="Epoch">
 /// The clear epoch under which it was written; under a later one it reads as absent (rule R23).
 /// </param>
@@ -12,12 +10,9 @@ namespace OrleansKv.Consensus;
 /// </param>
 /// <param name="Value">Null: a tombstone.</param>
 /// <param name="ExpiresAt">
-/// Unix milliseconds; 0: never. A tombstone with an expiry is an expired key, one without it a deleted key
-/// (rule R26).
+/// Unix milliseconds; 0: never. A tombstone with an expiry is an expired key, one without it a deleted key (rule R26).
 /// </param>
-/// <param name="Since">
-/// Every change with a revision above this one has its id in <paramref name="Applied"/>.
-/// </param>
+/// <param name="Since">Every change with a revision above this one has its id in <paramref name="Applied"/>.</param>
 /// <param name="Applied">The last changes, oldest first, at most <see cref="Limits.AppliedChanges"/>.</param>
 public sealed record Entry(
     long Epoch,
@@ -40,9 +35,7 @@ public sealed record Entry(
     /// </summary>
     public long LogRevision { get; init; }
 
-    /// <summary>
-    /// The transaction lock on the key, if any. Only its holder may change the key (rules R89 to R102).
-    /// </summary>
+    /// <summary>The key's transaction lock, if any. Only its holder may change the key (rules R89 to R102).</summary>
     public KeyLock? Lock { get; init; }
 
     /// <summary>The key's history; null if no policy covered the key at its last change (rule R130).</summary>
@@ -78,9 +71,7 @@ public sealed record Entry(
     /// <summary>The revision as clients see it: null if the key has no value.</summary>
     public long? RevisionOfValue => IsTombstone ? null : Revision;
 
-    /// <summary>
-    /// The approximate size of the entry: its value, the results of its last changes, and its history.
-    /// </summary>
+    /// <summary>The entry's approximate size: its value, the results of its last changes, and its history.</summary>
     public int Bytes => (Value?.Bytes.Length ?? 0) + Applied.Bytes + (History?.Past.Bytes ?? 0);
 
     /// <summary>Whether the key has expired, rather than being deleted by a client.</summary>

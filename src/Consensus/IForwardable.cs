@@ -1,8 +1,6 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>
-/// A request that a node may send to the owner of a key: a client's change, or a lookup of its outcome.
-/// </summary>
+/// <summary>A request that a node may send to a key's owner: a client's change, or a lookup of its outcome.</summary>
 public interface IForwardable
 {
     Fence? Fence { get; }

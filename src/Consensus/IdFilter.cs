@@ -9,9 +9,7 @@ internal sealed class IdFilter
     private const int Words = 32 * 1024;
     private const int BitsOfId = 6;
 
-    /// <summary>
-    /// The bits of the filter; null until a client's id is added. Ids that nodes assign are left out.
-    /// </summary>
+    /// <summary>The filter's bits; null until a client's id is added. Ids that nodes assign are left out.</summary>
     private ulong[]? _words;
 
     public void Add(OperationId id)
@@ -21,9 +19,7 @@ internal sealed class IdFilter
 
     public bool MayHave(OperationId id) => _words is { } words && (~words[id.High % Words] & BitsOf(id)) == 0;
 
-    /// <summary>
-    /// The bits that an id sets in its word. They are taken from the id itself, which is already a hash.
-    /// </summary>
+    /// <summary>The bits that an id sets in its word. They come from the id itself, which is already a hash.</summary>
     private static ulong BitsOf(OperationId id)
     {
         var bits = 0UL;

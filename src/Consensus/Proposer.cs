@@ -4,9 +4,7 @@ namespace OrleansKv.Consensus;
 /// The proposer of one key (rules R6 to R14). Its inputs are operations, replies and the time; its outputs are effects
 /// for its caller to carry out. At most one accept is in flight; the operations that wait share the next one.
 /// </summary>
-/// <remarks>
-/// Not thread-safe: the caller holds a lock for each call, and carries out the effects outside the lock.
-/// </remarks>
+/// <remarks>Not thread-safe: the caller holds a lock for each call, and carries out the effects outside it.</remarks>
 /// <param name="remembered">
 /// The number of operation ids that an entry keeps. Tests use a smaller number, so that ids are dropped sooner.
 /// </param>
@@ -23,9 +21,7 @@ public sealed class Proposer(
     private readonly bool _isControlKey = ControlKeys.Contain(key);
     private Phase _phase;
 
-    /// <summary>
-    /// Tracks the transaction lock that blocks this key; null until an operation has waited for a lock.
-    /// </summary>
+    /// <summary>Tracks the transaction lock that blocks this key; null until an operation waits for one.</summary>
     private LockWait? _lockWait;
 
     /// <summary>The number of locks, releases and trims in the queue.</summary>
@@ -134,9 +130,7 @@ public sealed class Proposer(
     /// <summary>The number of operations without a result.</summary>
     public int Pending => _queue.Count;
 
-    /// <summary>
-    /// The <see cref="ShareClaim"/> from which the current term comes; null if the term does not come from one.
-    /// </summary>
+    /// <summary>The <see cref="ShareClaim"/> from which the current term comes, if any.</summary>
     private ShareClaim? Claim => _claim?.Term == _ballot.Term ? _claim : null;
 
     /// <summary>Takes the next effect to carry out; null if there is none.</summary>
@@ -348,9 +342,7 @@ public sealed class Proposer(
         if (reply is Reply.StaleEpoch over) _newerEpoch = Math.Max(_newerEpoch, over.Epoch);
     }
 
-    /// <summary>
-    /// Starts the next round for the waiting operations: under the held term, or with a new prepare.
-    /// </summary>
+    /// <summary>Starts the next round for the waiting operations: under the held term, or with a new prepare.</summary>
     private void Begin(long now)
     {
         _phase = Phase.Idle;

@@ -14,9 +14,7 @@ public sealed class ReadTally(Quorum quorum)
 
     public ReadVerdict Verdict { get; private set; }
 
-    /// <summary>
-    /// The chosen entry; null when the key is proven absent. Valid only if the verdict is Chosen.
-    /// </summary>
+    /// <summary>The chosen entry; null when the key is proven absent. Valid only if the verdict is Chosen.</summary>
     public Entry? Entry { get; private set; }
 
     /// <summary>The highest clear epoch of a replica that refused the read; 0 when none did.</summary>
@@ -25,9 +23,7 @@ public sealed class ReadTally(Quorum quorum)
     /// <summary>The highest ballot whose entry is known: other replicas need not send that entry.</summary>
     public Ballot Known { get; private set; }
 
-    /// <summary>
-    /// Counts a voter's reply or failure. If the voter has replied before, only its promised ballot is used.
-    /// </summary>
+    /// <summary>Counts a voter's reply or failure. In a repeated reply, only the promised ballot is used.</summary>
     public void Add(NodeId from, Reply reply)
     {
         if (Verdict == ReadVerdict.Chosen || !quorum.Members.Contains(from)) return;

@@ -12,9 +12,7 @@ public readonly record struct ReplicaState(long Epoch, Floor Floor)
         init => _shares = value.Terms.IsEmpty ? null : value;
     }
 
-    /// <summary>
-    /// A ballot that is promised for every key, to end all older terms (rules R74 and R78); none at first.
-    /// </summary>
+    /// <summary>A ballot promised for every key, to end all older terms (rules R74 and R78); none at first.</summary>
     public Ballot Seal { get; init; }
 
     public static readonly ReplicaState Initial = new(1, default);

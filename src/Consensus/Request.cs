@@ -47,9 +47,7 @@ public abstract record Request(long Epoch)
         public bool WithPromise { get; init; }
     }
 
-    /// <summary>
-    /// Removes the row if it has not changed since the decision and holds no live value (R27, R30).
-    /// </summary>
+    /// <summary>Removes the row if it has not changed since the decision and holds no live value (R27, R30).</summary>
     /// <param name="Accepted">
     /// The accepted ballot on which the decision was based; none for a row that was only promised.
     /// </param>

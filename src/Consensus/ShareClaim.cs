@@ -11,9 +11,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
     /// <summary>The proposer's round numbers of the first and the last accept; 0 if none was sent.</summary>
     private (long First, long Last) _rounds;
 
-    /// <summary>
-    /// Whether this node's replica has stored the last accept, or will refuse every claim of the key.
-    /// </summary>
+    /// <summary>Whether this node's replica has stored the last accept, or will refuse all claims of the key.</summary>
     private bool _mayEnd = true;
     private bool _isGivenUp;
 
@@ -38,9 +36,7 @@ public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
             : null;
     }
 
-    /// <summary>
-    /// Saves this claim's term, whose last accept is chosen, so that the key's next claim can resume it.
-    /// </summary>
+    /// <summary>Saves this claim's term, whose last accept is chosen, for the key's next claim to resume.</summary>
     internal void Park(Ballot last) => share.Parked.Add((last, ConfigurationEpoch));
 
     /// <summary>

@@ -87,9 +87,7 @@ public sealed class ShareTerm(Request.PrepareShare request, long configuration, 
         lock (_claimed) _givenUp++;
     }
 
-    /// <summary>
-    /// Frees the key of a claim that was given up, so that the key can be claimed again.
-    /// </summary>
+    /// <summary>Frees the key of a claim that was given up, so that the key can be claimed again.</summary>
     internal void End(Key key)
     {
         lock (_claimed)

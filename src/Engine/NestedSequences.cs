@@ -5,15 +5,11 @@ namespace OrleansKv.Engine;
 /// a longer prefix, such as "q10", whose keys sort among its own. No worker may get a sequence's head, the key that
 /// stores its last position: if that were consumed, positions would be issued again.
 /// </summary>
-/// <param name="isSequence">
-/// Tells whether a prefix is a sequence, that is, whether a key holds its last position.
-/// </param>
+/// <param name="isSequence">Whether a prefix is a sequence, that is, whether a key holds its last position.</param>
 internal sealed class NestedSequences(
     ListQuery query, Func<ListQuery, ValueTask<ListResult>> list, Func<string, ValueTask<bool>> isSequence)
 {
-    /// <summary>
-    /// The size of the first page of the search. It is small, because the wanted key is usually near.
-    /// </summary>
+    /// <summary>The size of the search's first page. It is small, because the wanted key is usually near.</summary>
     private const int FirstPage = 16;
 
     private (string? Prefix, bool IsSequence) _last;

@@ -13,16 +13,13 @@ namespace OrleansKv.Engine;
 /// <param name="system">
 /// The store that holds the access tokens. If null, as in a cluster without TLS, everything is allowed.
 /// </param>
-/// <param name="audit">The logger for the <see cref="AuditLog"/>.</param>
 public sealed class StoreEngine(
     INodeStore store, IWatchable watches, OperationIdAllocator ids, LimitOptions options, TimeProvider time,
     ISystemStore? system = null, ILogger? audit = null) : IDisposable
 {
     private static readonly Refusal Overloaded = new Refusal.Overloaded();
 
-    /// <summary>
-    /// This node's configured limits, which may be lower than those of the storage format but not higher.
-    /// </summary>
+    /// <summary>This node's configured limits, which may be lower than the storage format's but not higher.</summary>
     public LimitOptions Options { get; } =
         options.Problem() is { } problem ? throw new ArgumentException(problem, nameof(options)) : options;
 
@@ -311,7 +308,6 @@ public sealed class StoreEngine(
     ];
 
     /// <summary>Counts the call for the statistics on busy keys, and maps the key to its stored name.</summary>
-    /// <returns>The stored key.</returns>
     private Key Sampled(Caller caller, Key key, bool isWrite)
     {
         var stored = Stored(caller, key);

@@ -61,7 +61,6 @@ internal static class ClientCalls
     public static Activity? Trace([CallerMemberName] string method = "") =>
         NodeTraces.EnterGateway(method, StoreContext.Trace);
 
-    /// <summary>Validates a key name.</summary>
     /// <exception cref="ArgumentException">The name is not a valid key for a client.</exception>
     public static Key KeyOf(StoreEngine engine, string key, bool mustExist)
     {

@@ -49,9 +49,7 @@ public static class SiloReports
     private static double ShareOf(NodeId node, NodeSet owners) =>
         Shares.GetOrAdd((node, owners), static asked => Rendezvous.ShareOf(asked.Node, asked.Owners.ToArray()));
 
-    /// <summary>
-    /// Returns the gateway address that Orleans advertises: the silo's IP address with the gateway's port.
-    /// </summary>
+    /// <summary>The gateway address that Orleans advertises: the silo's IP address with the gateway's port.</summary>
     private static string Advertised(IPEndPoint silo, string gateway)
     {
         var address = $"{silo}";

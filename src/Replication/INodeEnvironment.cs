@@ -23,7 +23,6 @@ internal interface INodeEnvironment
     /// <summary>Whether the node has been short of CPU since the last call.</summary>
     bool SampleSaturation() => false;
 
-    /// <summary>Creates the replica's writer thread.</summary>
     IWriterThread Thread(string name);
 
     /// <summary>Runs the work on a thread of its own, where it may wait for the disk.</summary>

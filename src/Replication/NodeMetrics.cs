@@ -12,7 +12,6 @@ namespace OrleansKv.Replication;
 /// <summary>What a node measures about itself. docs/metrics.md says what each value means.</summary>
 public static class NodeMetrics
 {
-    /// <summary>The name of the meter that publishes the node's metrics.</summary>
     public const string MeterName = "OrleansKv";
 
     private const string Queue = "orleanskv.queue";

@@ -48,9 +48,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     long ErasedUpTo { get; }
 
-    /// <summary>
-    /// The number of stored registers, including tombstones and promises. For status; may lag slightly.
-    /// </summary>
+    /// <summary>The number of registers, including tombstones and promises. For status; may lag slightly.</summary>
     long Count { get; }
 
     /// <summary>

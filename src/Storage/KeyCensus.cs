@@ -12,9 +12,7 @@ namespace OrleansKv.Storage;
 /// A Merkle tree would also find differences under load, but every commit would write several of its nodes.
 /// </remarks>
 /// <param name="Values">The number of keys that have a value.</param>
-/// <param name="Locks">
-/// The number of locked keys, which must be read to tell whether they have a value (rule R98).
-/// </param>
+/// <param name="Locks">The number of locked keys, which must be read to tell if they have a value (rule R98).</param>
 /// <param name="Keys">The sum of the keys' hashes. A tombstone's hash includes its ballot.</param>
 /// <param name="Heads">The sum of the hashes of the key, ballot and clear epoch of every entry.</param>
 public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)

@@ -88,7 +88,6 @@ internal static class ChangeRow
         return RecordEnvelope.End(to);
     }
 
-    /// <summary>Decodes a row of the column family of changes.</summary>
     /// <param name="folder">The data folder, for the message.</param>
     /// <exception cref="StoreException">The row is damaged.</exception>
     public static ChangedKey Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, string folder)

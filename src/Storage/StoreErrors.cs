@@ -1,8 +1,6 @@
 namespace OrleansKv.Storage;
 
-/// <summary>
-/// Creates the errors for a store that cannot be opened, read or written, with advice for the operator.
-/// </summary>
+/// <summary>The errors for a store that cannot be opened, read or written, with advice for the operator.</summary>
 internal static class StoreErrors
 {
     /// <summary>How the advice in a message about damage begins. Disks store this text: do not change it.</summary>

@@ -1,8 +1,6 @@
 namespace OrleansKv.Storage;
 
-/// <summary>
-/// Identifies a replica's store: its random disk id, its node, and the recent times that it was opened.
-/// </summary>
+/// <summary>Identifies a replica's store: its random disk id, its node, and its recent starts.</summary>
 /// <param name="DiskId">Random, generated when the store is created.</param>
 /// <param name="Starts">
 /// The recent starts of the store. Each opening adds one, with a random id and the current change number, and syncs it
@@ -13,7 +11,6 @@ public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts
     /// <summary>The store's current boot number, which increases each time the store is opened.</summary>
     public long Boot => Starts.Boot;
 
-    /// <summary>The identity of a new store.</summary>
     public static StoreIdentity New(Guid diskId, NodeId node, Guid start) =>
         new(diskId, node, StartHistory.First(start));
 

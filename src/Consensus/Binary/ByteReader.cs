@@ -4,9 +4,7 @@ using System.Text.Unicode;
 
 namespace OrleansKv.Consensus.Binary;
 
-/// <summary>
-/// Reads what <see cref="ByteWriter"/> wrote. It trusts nothing: every length is checked before it is used.
-/// </summary>
+/// <summary>Reads what <see cref="ByteWriter"/> wrote. Every length is checked before it is used.</summary>
 /// <exception cref="CodecException">Thrown by every method: the bytes are not in the format.</exception>
 public ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {

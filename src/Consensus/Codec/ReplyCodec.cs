@@ -2,7 +2,6 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>Encodes and decodes the replies of acceptors.</summary>
 public static class ReplyCodec
 {
     private enum Kind : byte

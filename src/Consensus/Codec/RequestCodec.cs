@@ -2,7 +2,6 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-/// <summary>Encodes and decodes the requests to acceptors.</summary>
 public static class RequestCodec
 {
     private enum Kind : byte

@@ -39,9 +39,7 @@ public sealed class Admission : IDisposable
     /// <summary>The memory, in bytes, that requests in progress have reserved.</summary>
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>
-    /// The number of client requests so far, admitted or not, excluding those that only monitor the node.
-    /// </summary>
+    /// <summary>Client requests so far, admitted or not, excluding those that only monitor the node.</summary>
     public long Served => Interlocked.Read(ref _served);
 
     /// <summary>The number of requests so far that were rejected because the node was overloaded.</summary>
@@ -129,9 +127,7 @@ public sealed class Admission : IDisposable
 
     public void Dispose() => _rates?.Dispose();
 
-    /// <summary>
-    /// Counts a request as in progress until <see cref="EndRequest"/>; returns false at the request limit.
-    /// </summary>
+    /// <summary>Counts a request as in progress until <see cref="EndRequest"/>; false at the request limit.</summary>
     public bool TryRequest(ClientId client = default) => Requests.TryTake(client);
 
     public void EndRequest(ClientId client) => Requests.Return(client);

@@ -2,10 +2,7 @@ using System.Net;
 
 namespace OrleansKv.Engine;
 
-/// <summary>
-/// Identifies a client by its IP address and the name on its credentials, as far as the node knows them.
-/// </summary>
-/// <param name="Address">The client's IP address; null if unknown.</param>
+/// <summary>Identifies a client by its IP address and the name on its credentials, as far as they are known.</summary>
 /// <param name="Holder">The name of the client's token or certificate.</param>
 /// <param name="Instance">Distinguishes clients without an address: Orleans clients and embedded providers.</param>
 public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0)

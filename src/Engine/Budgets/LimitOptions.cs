@@ -47,9 +47,7 @@ public sealed class LimitOptions
     [OptionRange(1024, 64 * 1024 * 1024, "bytes")]
     public int MaxBatchAnswerBytes { get; set; } = 8 * 1024 * 1024;
 
-    /// <summary>
-    /// The maximum total size of a request's headers, in bytes. It must leave room for an encoded key.
-    /// </summary>
+    /// <summary>The maximum total size of a request's headers, in bytes. Must leave room for an encoded key.</summary>
     [OptionRange(4096, 1024 * 1024, "bytes")]
     public int MaxHeaderBytes { get; set; } = 32 * 1024;
 

@@ -25,9 +25,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     private bool _hasRequestPermit = isCounted;
     private bool _hasListingPermit;
 
-    /// <summary>
-    /// The task that tells whether the request was allowed to list keys; null until its first listing.
-    /// </summary>
+    /// <summary>Whether the request was allowed to list keys; null until its first listing.</summary>
     private Task<bool>? _listing;
 
     public WorkLimit.Place? Place => place;

@@ -19,9 +19,7 @@ public sealed class ScoredMembers
 
     public int Count => _members.Count;
 
-    /// <summary>
-    /// The members, sorted by score, then by the bytes of the name. Later changes do not alter the array.
-    /// </summary>
+    /// <summary>The members, sorted by score, then by the name's bytes. Later changes do not alter the array.</summary>
     public ScoredMember[] InOrder => _inOrder ??= Sorted([.. _members.Values]);
 
     /// <returns>The member's score; null if it is not in the set.</returns>

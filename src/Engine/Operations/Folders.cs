@@ -6,9 +6,7 @@ namespace OrleansKv.Engine;
 /// </summary>
 public static class Folders
 {
-    /// <summary>
-    /// The time limit for one page. It is short, so that clients can show progress and do not time out.
-    /// </summary>
+    /// <summary>The time limit for one page: short, so that clients can show progress and do not time out.</summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
 
     /// <summary>

@@ -1,6 +1,5 @@
 namespace OrleansKv.Engine;
 
-/// <summary>Reads and purges the histories of keys.</summary>
 public static class Histories
 {
     internal static readonly Refusal NotKept = new Refusal.Invalid("This store keeps no histories.");
@@ -110,9 +109,7 @@ public static class Histories
         return total;
     }
 
-    /// <summary>
-    /// Lists the applications that have a history policy and at least one key with a value or a history.
-    /// </summary>
+    /// <summary>Lists the applications with a history policy and at least one key with a value or history.</summary>
     public static async ValueTask<Result<List<string>>> ApplicationsWithHistoriesAsync(
         this StoreEngine engine, Caller caller, CancellationToken cancellation)
     {

@@ -7,7 +7,6 @@ namespace OrleansKv.Engine;
 /// </summary>
 public static class Transactions
 {
-    /// <summary>Validates and runs a transaction.</summary>
     /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
     public static async ValueTask<Result<TransactionOutcome>> TransactAsync(
         this StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf,

@@ -11,9 +11,7 @@ public static class FirstToken
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// Creates an admin token if no token was ever created. Waits until a majority answers.
-    /// </summary>
+    /// <summary>Creates an admin token if no token was ever created. Waits until a majority answers.</summary>
     /// <returns>False if there is a table of tokens already, even an empty one, or the wait was canceled.</returns>
     public static async Task<bool> CreateAsync(
         ISystemStore store, string secret, TimeProvider time, CancellationToken cancellationToken)

@@ -35,9 +35,7 @@ public sealed class TokenCache(ISystemStore store, TimeProvider time)
         return known.Table.Find(secret) is { } created ? created : new Refusal.WrongToken();
     }
 
-    /// <summary>
-    /// Drops the cached table, so that the next request sees a change that was just made at this node.
-    /// </summary>
+    /// <summary>Drops the cached table, so that the next request sees a change just made at this node.</summary>
     public void Forget()
     {
         lock (_gate) (_snapshot, _reading) = (null, null);

@@ -4,10 +4,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Grains.Placement;
 
 /// <summary>The nodes whose silos are active in this silo's view of the membership.</summary>
-/// <param name="self">The node of this silo.</param>
-/// <param name="local">
-/// This silo. Any other silo with this node's name is ignored, whatever the membership says.
-/// </param>
+/// <param name="local">This silo. Other silos with this node's name are ignored, whatever the membership says.</param>
 /// <param name="store">Identifies the silos of this store. Others are left out.</param>
 /// <remarks>A silo has the name of its node.</remarks>
 public sealed class ActiveNodes(

@@ -46,9 +46,7 @@ internal sealed class CatchUpPace(int? recordsPerSecond, TimeProvider time, Func
     /// <summary>Bytes of the values that were fetched since the start of the process.</summary>
     public long FetchedBytes => Volatile.Read(ref _bytes);
 
-    /// <summary>
-    /// The most records to fetch in one step: a tenth of the configured rate, or unlimited without one.
-    /// </summary>
+    /// <summary>The most records fetched per step: a tenth of the configured rate, or unlimited without one.</summary>
     public int StepRecords => recordsPerSecond is > 0 and var rate ? rate / 10 : int.MaxValue;
 
     /// <summary>Whether the operator has set a fixed rate, in which case pages are fetched one at a time.</summary>

@@ -76,7 +76,7 @@ internal sealed class CatchUpService(
     /// <inheritdoc cref="FillRate.Note"/>
     public void Tick() => _rate.Note(replica.Store.Count);
 
-    /// <summary>The catch-up from this peer; null while it has not started.</summary>
+    /// <summary>The catch-up from this peer; null until it starts.</summary>
     public PeerCatchUp? For(NodeId node) => Volatile.Read(ref _peers[node.Number]);
 
     /// <summary>Catches up from a peer until its link is closed.</summary>

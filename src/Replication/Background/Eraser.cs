@@ -105,9 +105,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     }
 
     /// <summary>Rereads a row whose grace period has passed, to check that it may still be erased.</summary>
-    /// <returns>
-    /// The row, if it is still the bare promise or the vacant tombstone that has aged; otherwise null.
-    /// </returns>
+    /// <returns>The row, if it is still the aged bare promise or vacant tombstone; otherwise null.</returns>
     private Register? Erasable(ChangedKey aged)
     {
         if (store.IsKnownToHaveValue(aged.Key) || store.ReadOnce(aged.Key) is not { } row) return null;

@@ -97,9 +97,7 @@ internal sealed class Expirer
     /// </summary>
     public bool HasBacklog => _cluster.Clock.Now < Volatile.Read(ref _busyUntil);
 
-    /// <summary>
-    /// A message for the operator about the oldest lock that this node could not release, or null.
-    /// </summary>
+    /// <summary>A message for the operator about the oldest lock that this node could not release, or null.</summary>
     public string? StuckLock =>
         _stuck.ToArray().OrderBy(pair => pair.Value.Rank).FirstOrDefault() is (var key, { } held)
         ? $"The key '{key}' has been locked for {Math.Max(0, Now - held.ArrivedAt) / 1000} s by a transaction of "

@@ -27,12 +27,9 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     /// <summary>When this node last fell behind on a key for which it has the first turn (monotonic clock).</summary>
     private long _lateAt = long.MinValue / 2;
 
-    /// <summary>
-    /// Computes when this node may act on a due key, after the nodes ahead of it have had their turns.
-    /// </summary>
+    /// <summary>When this node may act on a due key, after the nodes ahead of it have had their turns.</summary>
     /// <param name="dueAt">When the key is due, by the store's time.</param>
     /// <param name="now">The store's time.</param>
-    /// <returns>The time from which this node acts.</returns>
     public long TurnOf(Key key, long dueAt, long now)
     {
         var before = NodesBefore(key);

@@ -107,9 +107,7 @@ internal sealed class PeerCatchUp(
 
     private long Progress => _progress ??= replica.Store.Progress(link.Node, peerDisk);
 
-    /// <summary>
-    /// Pulls until canceled, with pauses. After an interruption it resumes at its last position.
-    /// </summary>
+    /// <summary>Pulls until canceled, with pauses. After an interruption it resumes at its last position.</summary>
     /// <param name="isCurrent">
     /// Whether both disks still vote and the link is open. The loop ends when it returns false.
     /// </param>
@@ -193,9 +191,7 @@ internal sealed class PeerCatchUp(
         epoch <= cluster.Terms.Epoch
         || await HandleCopyAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
 
-    /// <summary>
-    /// Examines the peer's changes page by page, and fetches the entries that are newer than this replica's.
-    /// </summary>
+    /// <summary>Examines the peer's changes page by page, and fetches entries newer than this replica's.</summary>
     /// <param name="until">The peer's change number at which to stop. It must have been read before the pull.</param>
     /// <returns>True if everything up to that change number has been examined.</returns>
     private async Task<bool> PullAsync(long until, CancellationToken cancellation)
@@ -403,9 +399,7 @@ internal sealed class PeerCatchUp(
     /// Stores an entry that was fetched from the peer. If a higher promise refuses it, the key needs a repair: a new
     /// proposal of its current entry (rule R32).
     /// </summary>
-    /// <param name="provenSince">
-    /// See <see cref="ReplicaWork.ProvenSince"/>; null unless it is known to be chosen.
-    /// </param>
+    /// <param name="provenSince">See <see cref="ReplicaWork.ProvenSince"/>; null unless known to be chosen.</param>
     /// <returns>True if catch-up may move on, false if it must try again, and null if the key needs a repair.</returns>
     private async Task<bool?> TryStoreAsync(Request.Accept copy, int? provenSince)
     {

@@ -41,9 +41,7 @@ internal sealed class ReplicaComparison(
     /// <summary>How long a replica may be absent, in milliseconds; 10 s by default.</summary>
     private int MaxAbsence => 4 * cluster.Timing.Operation;
 
-    /// <summary>
-    /// How long to keep comparing undecided keys without any progress, in milliseconds; 30 s by default.
-    /// </summary>
+    /// <summary>How long to compare undecided keys without progress, in milliseconds; 30 s by default.</summary>
     private int RecheckTimeout => 12 * cluster.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>

@@ -99,9 +99,7 @@ internal sealed class ClockAgreement(StoreTime time, ClockSteps steps, Replicati
     private bool IsDisputed(ClockReading median) => median.Latest - median.Earliest > ClockCheck.Tolerance
         && time.Voters.Any(voter => voter.Clock is { IsKnown: false });
 
-    /// <returns>
-    /// When the known clocks began to disagree while another is unknown; null if that is not the case.
-    /// </returns>
+    /// <returns>When the known clocks began to disagree while another is unknown; otherwise null.</returns>
     private long? NoteDispute(ClockReading median)
     {
         lock (_gate) return _disputedSince = IsDisputed(median) ? _disputedSince ?? time.Uptime : null;

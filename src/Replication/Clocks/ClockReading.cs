@@ -7,7 +7,6 @@ namespace OrleansKv.Replication.Clocks;
 /// <param name="Latest">The clock is not past this time; MaxValue if nothing is known of it.</param>
 public readonly record struct ClockReading(long Earliest, long Latest)
 {
-    /// <summary>Nothing is known of the clock.</summary>
     public static readonly ClockReading Unknown = new(0, long.MaxValue);
 
     /// <summary>Whether there is an upper bound; without one, no time to live can be counted from it.</summary>

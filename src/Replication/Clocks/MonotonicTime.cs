@@ -1,8 +1,7 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>
-/// The time of day when the silo was built, plus the time elapsed since: it does not follow changes of the wall
-/// clock.
+/// The time of day when the silo was built, plus the time elapsed since: it does not follow changes of the wall clock.
 /// </summary>
 /// <remarks>
 /// Orleans schedules the collection of idle activations by the time of day, and rejects a time before its last

@@ -6,25 +6,19 @@ namespace OrleansKv.Replication.Clocks;
 /// </summary>
 public static class SharedTick
 {
-    /// <summary>
-    /// Milliseconds between two short ticks. Every tick of the background loops falls on one of them.
-    /// </summary>
+    /// <summary>Milliseconds between short ticks. Every tick of the background loops falls on one of them.</summary>
     public const int Short = 100;
 
     /// <summary>Milliseconds between two shared ticks. Shorter pauses are not aligned.</summary>
     private const int Interval = 500;
 
-    /// <summary>
-    /// Milliseconds by which a timer may fire early without causing a second wake-up for the same tick.
-    /// </summary>
+    /// <summary>Milliseconds by which a timer may fire early without a second wake-up for the same tick.</summary>
     internal const int Slack = 20;
 
     /// <summary>A margin in milliseconds, because timers count whole milliseconds and may fire one early.</summary>
     private const int Rounding = 2;
 
-    /// <summary>
-    /// Shortens a pause so that it ends at a shared tick. Pauses below the tick interval are unchanged.
-    /// </summary>
+    /// <summary>Shortens a pause to end at a shared tick. Pauses below the tick interval are unchanged.</summary>
     /// <returns>A pause that ends at the last tick before the end of the requested one.</returns>
     public static TimeSpan Align(int milliseconds, TimeProvider time)
     {

@@ -11,9 +11,7 @@ public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeP
 {
     public ImmutableArray<IVoterClock> Voters => voters.Clocks;
 
-    /// <summary>
-    /// This node's own wall clock in Unix milliseconds, never negative. Expiry goes by the median instead.
-    /// </summary>
+    /// <summary>This node's wall clock in Unix milliseconds, never negative. Expiry uses the median instead.</summary>
     public long OwnUnixNow => Math.Max(0, machine.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>The monotonic clock of the machine in milliseconds, which all its processes share.</summary>

@@ -98,9 +98,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         _configured = names;
     }
 
-    /// <summary>
-    /// Forms the cluster if all other nodes have announced the same id. A single node needs no hello.
-    /// </summary>
+    /// <summary>Forms the cluster if all other nodes announced the same id. A single node needs no hello.</summary>
     public FormationStep Form() =>
         Candidate() is { } all && _empty.Values.All(hello => hello.Forming == all.ClusterId)
             ? new FormationStep.Adopt(all)

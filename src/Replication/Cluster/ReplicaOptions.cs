@@ -16,14 +16,10 @@ public sealed record ReplicaOptions(
     /// <summary>Bytes per second that the daily comparison reads at each replica; 0 disables the daily run.</summary>
     public long VerifyBytes { get; init; }
 
-    /// <summary>
-    /// Records per second that catch-up fetches; 0 for no limit, or null to adapt to the load from clients.
-    /// </summary>
+    /// <summary>Records per second that catch-up fetches; 0 for no limit, or null to adapt to client load.</summary>
     public int? CatchUpRecords { get; init; }
 
-    /// <summary>
-    /// The most idle keys whose Paxos terms are remembered, so that their next write needs no prepare.
-    /// </summary>
+    /// <summary>The most idle keys whose Paxos terms are kept, so that their next write needs no prepare.</summary>
     public int ParkedTerms { get; init; } = Limits.ParkedTerms;
 
     /// <summary>The memory budget for keys in use: their grains, proposers and values.</summary>

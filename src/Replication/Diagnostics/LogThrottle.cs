@@ -13,7 +13,6 @@ public sealed class LogThrottle(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _logged = [];
 
-    /// <summary>Whether the line should be logged now.</summary>
     public bool IsDue(string line)
     {
         lock (_gate)

@@ -40,16 +40,12 @@ public sealed class SystemKeys : ISystemStore
         return await _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
     }
 
-    /// <summary>
-    /// Reads the value in this node's replica, without asking others: it may be old, or never be chosen.
-    /// </summary>
+    /// <summary>Reads the local replica's value, without asking others: it may be old, or never be chosen.</summary>
     public Value? Peek(string name) => _replica.TryReadLocal(KeyOf(name))?.Value;
 
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
-    /// <returns>
-    /// Only Committed means that it was written. After Unknown it may have been, or may still be.
-    /// </returns>
+    /// <returns>Only Committed means that it was written. After Unknown it may have been, or may still be.</returns>
     public Task<WriteResult> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken)
     {

@@ -27,9 +27,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     /// </summary>
     private const int LargeMessage = 64 * 1024;
 
-    /// <summary>
-    /// The most bytes that may wait. Further messages are dropped, and the peer catches up later.
-    /// </summary>
+    /// <summary>The most bytes that may wait. Further messages are dropped, and the peer catches up later.</summary>
     private static readonly int MaxWaiting = (int)(32 * 1024 * 1024 * Math.Max(0.5, MemoryLimit.Share));
 
     /// <summary>A buffer that has grown beyond this is released after it is sent.</summary>
@@ -59,9 +57,7 @@ internal sealed class FrameSender(FrameIdentity identity, Func<FrameStamp> stamp
     private int _frameStart = -1;
     private int _largeBytes;
 
-    /// <summary>
-    /// The offset of the stamp in a frame; the same for all frames, because they have the same identity.
-    /// </summary>
+    /// <summary>The offset of the stamp in a frame; the same for all frames, which share one identity.</summary>
     private int _stampAt;
     private bool _stopped;
 

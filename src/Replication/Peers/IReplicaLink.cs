@@ -14,9 +14,7 @@ public interface IReplicaLink : IVoterClock
     /// <summary>Whether the replica is reachable, and its answers count toward a majority.</summary>
     bool IsVoting => IsReachable;
 
-    /// <summary>
-    /// Whether the replica stores values; false while its disk is nearly full, as far as this node knows.
-    /// </summary>
+    /// <summary>Whether the replica stores values; false while its disk is known to be nearly full.</summary>
     bool HasRoom => true;
 
     /// <summary>Whether the disk of the peer is new, and has not caught up yet.</summary>

@@ -8,9 +8,8 @@ using OrleansKv.Replication.Diagnostics;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>
-/// Decides what is logged about the state of a link: one line when contact is made, lost or restored, regardless of
-/// the number of attempts. The messages are in Log.cs. While a cluster starts it is normal that a peer does not
-/// listen yet.
+/// Decides what is logged about the state of a link: one line when contact is made, lost or restored, regardless of the
+/// number of attempts. The messages are in Log.cs. While a cluster starts it is normal that a peer does not listen yet.
 /// </summary>
 internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger log)
 {

@@ -32,9 +32,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     private readonly PeerClock _clock;
     private readonly NumberRange _range;
 
-    /// <summary>
-    /// The requests that await replies. Also the lock for numbering requests and for closing the stream.
-    /// </summary>
+    /// <summary>The requests that await replies. Also the lock for numbering requests and closing the stream.</summary>
     private readonly PendingReplies _pending;
     private volatile FrameSender? _stream;
     private long _nextId;
@@ -130,9 +128,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public bool IsExpected => IsReachable || (!_clock.Estimate.IsKnown && _attempts < FirstAttempts);
 
-    /// <summary>
-    /// An estimate of the peer's clock, in Unix milliseconds; this node's time if it was never measured.
-    /// </summary>
+    /// <summary>An estimate of the peer's clock, in Unix milliseconds; this node's time if never measured.</summary>
     public long UnixNow => _clock.Estimate.MidpointOr(Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>The number of requests that await a reply.</summary>
@@ -246,9 +242,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Pings an open stream. If the peer stays silent, fails its pending requests, and later reconnects.
-    /// </summary>
+    /// <summary>Pings an open stream. If the peer stays silent, fails its requests, and later reconnects.</summary>
     private async Task PingLoopAsync()
     {
         while (!_stop.IsCancellationRequested)

@@ -18,9 +18,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
     /// <summary>The links to all peers, in the order of their names.</summary>
     public ImmutableArray<PeerLink> All => _current.Peers;
 
-    /// <summary>
-    /// All links: first the one to this process's own replica, and then those to the peers in name order.
-    /// </summary>
+    /// <summary>All links: the one to the local replica first, then those to the peers in name order.</summary>
     public ImmutableArray<IReplicaLink> WithOwn => _current.WithOwn;
 
     /// <returns>Null for this node, and for one without an address.</returns>
@@ -32,9 +30,7 @@ internal sealed class PeerLinks(IReplicaLink own, Func<NodeId, string, PeerLink>
         return null;
     }
 
-    /// <summary>
-    /// Keeps the links whose addresses are unchanged, closes the others, and creates what is missing.
-    /// </summary>
+    /// <summary>Keeps the links whose addresses are unchanged, closes the others, and creates missing ones.</summary>
     public void Set(IEnumerable<KeyValuePair<NodeId, string>> nodes)
     {
         var addresses = nodes.Where(node => node.Key != own.Node).ToDictionary();

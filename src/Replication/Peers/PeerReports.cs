@@ -21,7 +21,6 @@ internal sealed class PeerReports
 
     public void BeginStream() => _onThisStream = null;
 
-    /// <summary>Records a status that the peer has sent without being asked.</summary>
     public void NoteAnnouncement(PeerStatus status)
     {
         lock (_gate)

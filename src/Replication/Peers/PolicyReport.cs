@@ -1,8 +1,6 @@
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>
-/// A voter's versions of the history policies, from its pong or from this node's own replica (rule R132).
-/// </summary>
+/// <summary>A voter's versions of the history policies, from its pong or from the local replica (rule R132).</summary>
 /// <param name="Stored">The version in its replica, which may not be chosen; 0: none.</param>
 public sealed record PolicyReport(long Stored)
 {

@@ -142,7 +142,6 @@ internal sealed class DeletedRuns
         }
     }
 
-    /// <summary>Whether the key is in a run.</summary>
     public bool Contains(Key key)
     {
         lock (_gate) return IndexOf(key.Text) >= 0;
@@ -221,7 +220,6 @@ internal sealed class DeletedRuns
         if (hasLeft) Merge(at - 1);
     }
 
-    /// <summary>Joins a run with the next one.</summary>
     private void Merge(int at)
     {
         var left = _runs[at];

@@ -4,7 +4,6 @@ namespace OrleansKv.Replication.Replicas;
 /// A bounded queue of reads that may block on the disk. They run in parallel on dedicated threads. Each caller gets an
 /// answer within a time limit, even if the disk hangs.
 /// </summary>
-/// <param name="parallel">The most reads at a time.</param>
 /// <param name="timeout">How long a read may take, including its time in the queue.</param>
 /// <param name="offload">See <see cref="INodeEnvironment.Offload"/>.</param>
 internal sealed class DiskReads(int parallel, TimeSpan timeout, TimeProvider time, Action<Action> offload)

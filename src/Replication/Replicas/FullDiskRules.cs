@@ -10,7 +10,6 @@ namespace OrleansKv.Replication.Replicas;
 internal static class FullDiskRules
 {
     /// <summary>How full the disk must be for a request to be refused; null if it is never refused.</summary>
-    /// <param name="work">The request.</param>
     /// <param name="row">This replica's row for the request's key; null if it has none.</param>
     /// <param name="hasNoMajorityRoom">Whether the voters that have disk space are too few for a majority.</param>
     public static DiskRoom? RefusedFrom(ReplicaWork work, Register? row, Func<bool> hasNoMajorityRoom)

@@ -13,7 +13,6 @@ internal interface IWriterThread : IDisposable
 
     void Wake();
 
-    /// <summary>Waits until the thread has ended.</summary>
     void Join();
 }
 

@@ -3,9 +3,7 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Replicas;
 
-/// <summary>
-/// The link to the replica of this process. It is unreachable while the disk has no vote (rule R36).
-/// </summary>
+/// <summary>The link to the replica of this process. It is unreachable while the disk has no vote (rule R36).</summary>
 internal sealed class LocalLink(NodeId node, Replica replica, Func<bool> hasVote) : IReplicaLink
 {
     private static readonly PeerReply.Unreachable NoVote = new("The disk of this node has no vote.");

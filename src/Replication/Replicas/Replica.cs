@@ -125,9 +125,7 @@ public sealed class Replica : IDisposable
 
     internal RowFetcher Rows { get; }
 
-    /// <summary>
-    /// Runs reads of many rows, on separate threads so that they do not delay fetches of single rows.
-    /// </summary>
+    /// <summary>Runs reads of many rows, on separate threads so that they do not delay single-row fetches.</summary>
     internal DiskReads Scans { get; }
 
     /// <summary>
@@ -143,9 +141,7 @@ public sealed class Replica : IDisposable
     /// </summary>
     internal int Requests { get; private set; }
 
-    /// <summary>
-    /// The number of commits that have begun. It is incremented before any effect of a commit is visible.
-    /// </summary>
+    /// <summary>The number of commits begun. It is incremented before any effect of a commit is visible.</summary>
     internal long CommitsBegun => Interlocked.Read(ref _commitsBegun);
 
     /// <summary>

@@ -40,9 +40,7 @@ internal sealed class DelayJudge(long minimum)
     private const int FirstProbation = 20;
     private const int LongestProbation = 32 * FirstProbation;
 
-    /// <summary>
-    /// The number of healthy intervals after which becoming slow again no longer counts as a relapse.
-    /// </summary>
+    /// <summary>Healthy intervals after which becoming slow again no longer counts as a relapse.</summary>
     private const int Memory = 2 * LongestProbation;
 
     /// <summary>The latest samples, each as a multiple of the longest delay that was acceptable at its time.</summary>

@@ -13,7 +13,6 @@ namespace OrleansKv.Replication.Watching;
 /// watchers share it unless they need a later one. Results go into a FIFO cache, so fifty watchers cost one read. A
 /// key's reads are linearizable and do not overlap, so their revisions never decrease.
 /// </summary>
-/// <param name="readKey">Reads one key.</param>
 /// <param name="lastChange">The change number that the replica assigned last.</param>
 internal sealed class CoalescedReads(
     Func<Key, CancellationToken, Task<Entry?>> readKey, Func<long> lastChange, CancellationToken stop)

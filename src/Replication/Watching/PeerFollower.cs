@@ -7,9 +7,7 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>Delivers the peers' changes to one watch, while this node's disk is full (rule R142).</summary>
 internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, FeedFollower feed)
 {
-    /// <summary>
-    /// The rate at which a node's idle watchers poll the peers. It determines how long each one pauses.
-    /// </summary>
+    /// <summary>The rate at which a node's idle watchers poll the peers. It determines each one's pause.</summary>
     private const int WatchersPerMillisecond = 4;
 
     private bool _mayRest;

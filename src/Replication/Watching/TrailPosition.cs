@@ -11,9 +11,7 @@ namespace OrleansKv.Replication.Watching;
 /// <param name="Marks">The revisions that were delivered last, by the hashes of their keys; the newest is last.</param>
 internal sealed record TrailPosition(long From, ImmutableArray<(ulong Key, long Revision)> Marks)
 {
-    /// <summary>
-    /// The most keys whose last revision a token records. Each adds about 16 characters to every event.
-    /// </summary>
+    /// <summary>The most keys whose last revision a token records. Each adds about 16 characters per event.</summary>
     private const int MaxMarks = 8;
 
     public TrailPosition With(ulong key, long revision) =>

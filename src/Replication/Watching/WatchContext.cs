@@ -29,7 +29,6 @@ internal sealed record WatchContext(
         return entry;
     }
 
-    /// <summary>The pause before the next try.</summary>
     public Task PauseAsync(CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromMilliseconds(100), Cluster.Time, cancellation);
 }

@@ -50,7 +50,6 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
     public static bool IsInSnapshot(string token) => WatchToken.Decode(token)?.After is not null;
 
-    /// <summary>The most watches that may be open at a time.</summary>
     public int MaxWatchers { get; set; } = Limits.DefaultWatchers;
 
     /// <summary>The number of open watches. For status and tests.</summary>

@@ -10,7 +10,6 @@ namespace OrleansKv.Replication.Watching;
 /// <summary>Delivers the existing keys to one watch.</summary>
 internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, FeedFollower feed)
 {
-    /// <summary>Keys in one page of a snapshot.</summary>
     private const int SnapshotPage = 100;
 
     /// <summary>

@@ -16,7 +16,6 @@ internal sealed class Watcher
     private readonly int _heartbeat;
     private readonly bool _isNew;
 
-    /// <param name="start">The position at which the watch starts.</param>
     /// <param name="resync">Why the changes since then cannot be delivered; null when they can.</param>
     public Watcher(WatchContext context, Subscription subscription, WatchQuery query, WatchToken start, string? resync)
     {

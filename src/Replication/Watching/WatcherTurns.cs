@@ -31,9 +31,7 @@ internal sealed class WatcherTurns
         return turn.Task;
     }
 
-    /// <summary>
-    /// Queues a watcher to continue. It runs none of the watcher's code, so the caller may hold a lock.
-    /// </summary>
+    /// <summary>Queues a watcher to continue. It runs no watcher code, so the caller may hold a lock.</summary>
     public void Enqueue(Turn turn)
     {
         Interlocked.Increment(ref _requested);

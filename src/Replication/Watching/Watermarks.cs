@@ -28,7 +28,6 @@ internal sealed class Watermarks
     public long Begin() => ++Number;
 
     /// <param name="number">What <see cref="Begin"/> returned.</param>
-    /// <param name="end">The end of the feed.</param>
     /// <param name="peers">The progress of catch-up, taken before the feed was read.</param>
     /// <param name="now">Milliseconds on a monotonic clock.</param>
     public void Add(long number, long end, VersionVector peers, long now)

@@ -25,9 +25,7 @@ internal sealed class BallotFingerprints(int slots)
     private const int Ways = 8;
     private const int BallotBytes = (4 * sizeof(long)) + 1; // counter, node, boot, seq, epoch
 
-    /// <summary>
-    /// The bits available for a change number: enough for a million changes per second for eight years.
-    /// </summary>
+    /// <summary>The bits for a change number: enough for a million changes per second for eight years.</summary>
     private const int ChangeBits = 48;
 
     /// <summary>
@@ -56,9 +54,7 @@ internal sealed class BallotFingerprints(int slots)
         Volatile.Write(ref bucket[at].Fingerprint, Hash(key, accepted, epoch));
     }
 
-    /// <summary>
-    /// Replaces the key's fingerprint with that of its new row, or removes it if the key has no entry.
-    /// </summary>
+    /// <summary>Replaces the key's fingerprint with that of its new row, or removes it if there is no entry.</summary>
     /// <param name="row">Null: the key is absent.</param>
     public void Set(Key key, StoredRow? row)
     {

@@ -40,9 +40,7 @@ internal sealed class KeySummary(string folder, Guid disk)
     private long _unsaved;
     private long _fileBytes;
 
-    /// <summary>
-    /// Counts a commit's bytes, and starts a background save if one is due. Called by the writer thread.
-    /// </summary>
+    /// <summary>Counts a commit's bytes, and starts a background save if one is due. Called by the writer.</summary>
     public void Committed(PreparedCommit commit, long bytes, LiveKeys keys)
     {
         // Count erased rows too, or a crash would leave them in the Bloom filter permanently.

@@ -114,9 +114,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         return true;
     }
 
-    /// <returns>
-    /// Whether the row is known to hold the entry accepted under this ballot and epoch.
-    /// </returns>
+    /// <returns>Whether the row is known to hold the entry accepted under this ballot and epoch.</returns>
     public bool Holds(Key key, Ballot accepted, long epoch)
     {
         if (_ballots.Contains(key, accepted, epoch)) return true;

@@ -25,15 +25,13 @@ public sealed record OpenFiles(int? Limit)
     /// <summary>The file descriptor budget of this process, whose limit .NET has raised to the hard limit.</summary>
     public static OpenFiles Current { get; } = new(Read());
 
-    /// <summary>The number of file descriptors for clients' HTTP connections.</summary>
+    /// <summary>File descriptors for clients' HTTP connections.</summary>
     public int Clients => Share(10);
 
-    /// <summary>The number of file descriptors for connections to the peer port.</summary>
+    /// <summary>File descriptors for connections to the peer port.</summary>
     public int Peers => Share(1);
 
-    /// <summary>
-    /// The number of file descriptors for connections to the silo port. The gateway gets as many again.
-    /// </summary>
+    /// <summary>File descriptors for connections to the silo port. The gateway gets as many again.</summary>
     public int Silos => Share(1);
 
     /// <summary>The number of database files that may be kept open; others are opened when they are read.</summary>

@@ -160,9 +160,7 @@ internal sealed class RocksDatabase : IDisposable
     public long DataBytes => RegisterBytes
         + Number("rocksdb.live-sst-files-size", Changes) + Number("rocksdb.live-sst-files-size", Meta);
 
-    /// <summary>
-    /// <see cref="RegisterBytes"/> minus the garbage that compactions have found in blob files so far.
-    /// </summary>
+    /// <summary><see cref="RegisterBytes"/> minus the garbage that compactions have found in blob files.</summary>
     public long LiveBytes => RegisterBytes - Number("rocksdb.live-blob-file-garbage-size");
 
     /// <summary>The size, in bytes, of the memtables that hold the keys' records until they are flushed.</summary>
@@ -438,9 +436,7 @@ internal sealed class RocksDatabase : IDisposable
         throw new ObjectDisposedException(nameof(RocksDatabase));
     }
 
-    /// <summary>
-    /// Closes the database, after waiting for calls in progress, which use memory that closing frees.
-    /// </summary>
+    /// <summary>Closes the database after waiting for calls in progress, which use memory that closing frees.</summary>
     public void Dispose()
     {
         if (_isClosed) return;
@@ -475,7 +471,6 @@ internal sealed class RocksDatabase : IDisposable
         public void Dispose() => Interlocked.Decrement(ref database._uses);
     }
 
-    /// <summary>One column family.</summary>
     internal sealed class Family(RocksDatabase owner, nint handle)
     {
         public nint Handle { get; } = handle;

@@ -69,7 +69,6 @@ public sealed class StoreScrub : IDisposable
         }
     }
 
-    /// <summary>The number of rows that the scrub has read so far.</summary>
     public long Rows => _registers.Rows;
 
     /// <summary>How much of the pass is done, 0 to 1.</summary>

@@ -16,9 +16,7 @@ public static class BackupLoad
     /// <summary>The size of a write batch: small enough that its rows are garbage collected in gen 0.</summary>
     private const int BatchBytes = 256 * 1024;
 
-    /// <summary>
-    /// The ballot of all loaded entries. Its boot number 0 puts it below the ballot of every proposer.
-    /// </summary>
+    /// <summary>The ballot of all loaded entries. Its boot number 0 puts it below every proposer's ballot.</summary>
     private static readonly Ballot Loaded = new(1, new(1), Boot: 0, Seq: 1);
 
     /// <summary>The <see cref="StoreOrigin.Digest"/> of a store that was loaded from this backup.</summary>

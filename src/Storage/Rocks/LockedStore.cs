@@ -127,8 +127,6 @@ public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Con
 {
     public StoreOrigin? Origin { get; init; }
 
-    /// <summary>
-    /// Whether the store belongs to no cluster, and has stored nothing since it was created or loaded.
-    /// </summary>
+    /// <summary>Whether the store is in no cluster, and has stored nothing since it was created or loaded.</summary>
     public bool IsUnused { get; init; }
 }

@@ -430,9 +430,7 @@ public sealed class RocksStore : IAcceptorStore
         }
     }
 
-    /// <summary>
-    /// Closes the store after the reads in progress have ended. Everything committed is already on disk.
-    /// </summary>
+    /// <summary>Closes the store after the reads in progress end. Everything committed is already on disk.</summary>
     public void Dispose()
     {
         if (_isDisposed) return;

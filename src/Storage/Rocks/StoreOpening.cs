@@ -3,7 +3,6 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Storage;
 
-/// <summary>Opens the database of a data folder, or creates it.</summary>
 internal static class StoreOpening
 {
     /// <summary>Opens the folder's database for writing, after creating or converting it if necessary.</summary>
@@ -161,9 +160,7 @@ internal static class StoreOpening
     }
 
     /// <summary>Opens the database, checks it for lost commits, and durably records this start.</summary>
-    /// <param name="isNew">
-    /// Whether this process has just created the database, which already recorded this start.
-    /// </param>
+    /// <param name="isNew">Whether this process just created the database, which already recorded this start.</param>
     private static OpenStore Start(string folder, StoreOptions options, bool isNew)
     {
         StoreFolder.DeleteScrub(folder); // left behind if the process was killed
@@ -238,7 +235,5 @@ internal static class StoreOpening
     }
 }
 
-/// <summary>
-/// The open database and sync mark, with the metadata, from which a <see cref="RocksStore"/> is built.
-/// </summary>
+/// <summary>The open database, sync mark and metadata from which a <see cref="RocksStore"/> is built.</summary>
 internal sealed record OpenStore(RocksDatabase Database, SyncMark Mark, StoreIdentity Identity, CommittedState State);

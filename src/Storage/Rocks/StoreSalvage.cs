@@ -181,9 +181,7 @@ public sealed class StoreSalvage : IDisposable
         }
     }
 
-    /// <summary>
-    /// Resolves an entry's transaction lock from this replica's copy of the transaction's commit record.
-    /// </summary>
+    /// <summary>Resolves an entry's transaction lock from this replica's copy of the commit record.</summary>
     private Entry Resolved(Key key, Entry entry)
     {
         if (entry.Lock is not { } held) return entry;

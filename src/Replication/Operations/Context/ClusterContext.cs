@@ -7,9 +7,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Context;
 
-/// <summary>
-/// Holds the services and state that all operations of one node share, such as its clocks and replica links.
-/// </summary>
+/// <summary>The services and state that all operations of a node share, such as its clocks and replica links.</summary>
 public sealed record ClusterContext
 {
     /// <param name="seed">The seed for random back-offs.</param>

@@ -15,9 +15,7 @@ public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
     /// <summary>The deadline of a round that starts now.</summary>
     public Deadline RoundEnd => new(Now + timing.Round);
 
-    /// <summary>
-    /// The deadline of an operation whose caller can wait the given milliseconds; null if no time is left.
-    /// </summary>
+    /// <summary>The deadline of an operation that may take the given milliseconds; null if no time is left.</summary>
     public Deadline? DeadlineIn(long left) => left > 0 ? new(Now + Math.Min(left, timing.Operation)) : null;
 
     /// <summary>The milliseconds that are left; negative once the deadline has passed.</summary>

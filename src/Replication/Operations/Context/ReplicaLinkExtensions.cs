@@ -38,9 +38,7 @@ internal static class ReplicaLinkExtensions
         return await done.Task;
     }
 
-    /// <summary>
-    /// Asks which ballots the replica has accepted for a page of keys, in the quorum's configuration.
-    /// </summary>
+    /// <summary>Asks which ballots a replica has accepted for a page of keys, in the quorum's configuration.</summary>
     /// <returns>Null if it does not answer.</returns>
     public static async Task<PeerReply.Ballots?> AskBallotsAsync(
         this IReplicaLink link, IReadOnlyList<Key> keys, Quorum quorum)

@@ -96,10 +96,9 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     }
 
     /// <summary>
-    /// Waits briefly for a majority to become reachable. A broken stream is often back within moments; a longer wait
-    /// would not help.
+    /// Waits briefly for a majority to become reachable, and returns whether one is. A broken stream is often back
+    /// within moments; a longer wait would not help.
     /// </summary>
-    /// <returns>Whether a majority is reachable now.</returns>
     internal async Task<bool> AwaitMajorityAsync(Deadline deadline)
     {
         for (var waited = 0; waited < MajorityTimeout || node.IsSwitching; waited += MajorityPause)

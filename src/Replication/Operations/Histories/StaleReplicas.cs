@@ -4,9 +4,7 @@ using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Replication.Operations.Histories;
 
-/// <summary>
-/// Finds the replicas that may still hold purged revisions: a purge needs only a majority (rule R135).
-/// </summary>
+/// <summary>Finds replicas that may still hold purged revisions: a purge needs only a majority (rule R135).</summary>
 internal static class StaleReplicas
 {
     /// <summary>Milliseconds between checks of a lagging replica, whose accept is usually still in flight.</summary>

@@ -26,9 +26,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     private static readonly WriteResult Unfinished =
         new WriteResult.Unknown("The clear was sent and no majority answered in time.");
 
-    /// <summary>
-    /// Reads the current clear epoch from a majority, and returns it as the revision of a committed result.
-    /// </summary>
+    /// <summary>Reads the clear epoch from a majority, and returns it as a committed result's revision.</summary>
     public async Task<WriteResult> ReadEpochAsync(Deadline deadline) =>
         await HighestAsync(new Request.AskEpoch(), deadline) is { } highest
             ? new WriteResult.Committed(highest.Epoch, false)

@@ -15,9 +15,7 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// </param>
 internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, long floor, string prefix)
 {
-    /// <summary>
-    /// The number of rows in a page: few enough to be processed before a client gives up on its request.
-    /// </summary>
+    /// <summary>Rows per page: few enough to be processed before a client gives up on its request.</summary>
     internal const int PageRows = 256;
 
     /// <summary>The maximum number of keys that are processed concurrently. Each may hold a value of 1 MiB.</summary>

@@ -39,8 +39,7 @@ internal static class EarlierAttempts
         // The entry has every id since the first attempt was sent, so a missing id proves that none was applied.
         if (!attempt.MayBeDroppedBy(chosen)) return null;
 
-        // Without the retry log, the time of the last clear is unknown, and a clear drops ids without a trace
-        // (rule R106).
+        // Without the retry log, the last clear's time is unknown, and a clear drops ids without a trace (rule R106).
         if (attempt.Log is null) return OutcomeTable.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);
         var (result, horizon) = await RecallAsync(cluster, query, deadline);

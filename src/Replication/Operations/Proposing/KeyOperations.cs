@@ -78,8 +78,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             // ids that the replicas have cached prove that no attempt was applied (rule R108).
             if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
             {
-                // There was a clear that the retry log does not record yet. This attempt may have been applied before
-                // it.
+                // The retry log does not record the last clear yet. This attempt may have been applied before it.
                 if (attempt.Log!.Epoch < chosen!.Epoch) return result;
                 if (await EarlierAttempts.FindAsync(cluster, key, attempt, chosen, deadline) is { } earlier)
                     return earlier;
@@ -98,9 +97,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
     }
 
-    /// <summary>
-    /// Reads the chosen entry, even if it is locked or expired. Writes nothing if the replicas agree.
-    /// </summary>
+    /// <summary>Reads the chosen entry, even if locked or expired. Writes nothing if the replicas agree.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
         await QuorumRead.RunAsync(cluster, key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
@@ -142,9 +139,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         await ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
         ?? await ReadByProposingAsync(key, deadline);
 
-    /// <summary>
-    /// Turns a chosen entry into the result of a get: resolves its lock, and deletes an expired value.
-    /// </summary>
+    /// <summary>Turns a chosen entry into a get's result: resolves its lock, and deletes an expired value.</summary>
     /// <returns>Null if no entry is proven chosen, or the key must be read again.</returns>
     internal async ValueTask<ReadResult?> ResultAsync(Key key, ProvenEntry? read, Deadline deadline)
     {
@@ -187,9 +182,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         };
     }
 
-    /// <summary>
-    /// Turns a chosen entry, whose lock is resolved, into the result of a get. Deletes an expired value.
-    /// </summary>
+    /// <summary>Turns a chosen entry, whose lock is resolved, into a get's result. Deletes an expired value.</summary>
     /// <returns>
     /// Null if the value had expired, but another change was applied before it could be deleted; read the key again.
     /// </returns>
@@ -237,9 +230,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         return (await proposer.ProposeAsync(key, lookup, deadline).OffScheduler()).Result;
     }
 
-    /// <summary>
-    /// Looks for the result of an earlier attempt, for a change that cannot be applied now (rule R109).
-    /// </summary>
+    /// <summary>Looks for an earlier attempt's result, for a change that cannot be applied now (rule R109).</summary>
     private async Task<WriteResult?> FindAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
         await ChosenAsync(key, deadline) is { } read
             ? await EarlierAttempts.FindAsync(cluster, key, attempt, EarlierAttempts.EntryOf(read), deadline)

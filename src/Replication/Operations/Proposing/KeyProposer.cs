@@ -25,9 +25,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// <summary>The running check of the transaction that blocks this key; null: none. Guarded by the lock.</summary>
     private Effect.Inquire? _inquiry;
 
-    /// <summary>
-    /// The operation whose trace the Paxos rounds are attributed to; null if no operation is sampled.
-    /// </summary>
+    /// <summary>The operation whose trace the Paxos rounds are attributed to; null if none is sampled.</summary>
     private volatile ProposerCall? _traced;
     private bool _disposed;
 
@@ -64,7 +62,6 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// Queues an operation at the proposer, or rejects it if this node has no vote, cannot reach a majority, or lacks
     /// disk space.
     /// </summary>
-    /// <returns>The task of the call.</returns>
     internal Task<Proposed> Submit(ProposerCall call)
     {
         if (RefusalOf(call) is { } refusal) call.Complete(refusal);

@@ -58,9 +58,7 @@ internal static class LockResolver
         return slot?.IsOpen(execution) is false;
     }
 
-    /// <summary>
-    /// What a get shows of a chosen entry, which may be locked (rule R97). It is not checked for expiry.
-    /// </summary>
+    /// <summary>What a get shows of a chosen entry, which may be locked (rule R97). Expiry is not checked.</summary>
     /// <param name="again">Reads the chosen entry once more.</param>
     /// <returns>Null if the reads could not establish the entry.</returns>
     public static async Task<ProvenEntry?> VisibleAsync(

@@ -110,9 +110,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         EndRequest();
     }
 
-    /// <summary>
-    /// Counts the answer of this node's grain, and asks the peers. The grain asks its proposer meanwhile.
-    /// </summary>
+    /// <summary>Counts the local grain's answer, and asks the peers. The grain asks its proposer meanwhile.</summary>
     bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
     {
         if (TallyReply(_cluster.Self, seen, null, isOfGrain: true)) return false;

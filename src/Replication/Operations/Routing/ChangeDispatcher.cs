@@ -113,8 +113,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         // If the retry log lists this change, the unknown outcome may concern another attempt, which this fence does
         // not cover.
         if (lost.Unknown.IsForgotten && await MayBeNotedAsync(lost.Change, deadline)) return (lost.Unknown, failed);
-        // A proposer that reports "forgotten" will not propose the dispatch again, so the lookup can run under any
-        // term.
+        // A proposer that reports "forgotten" will not propose the dispatch again, so the lookup can use any term.
         var closing = fence with { Counter = lost.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = new OutcomeLookup(lost.Change.Id, lost.Change.Fingerprint, closing);
 

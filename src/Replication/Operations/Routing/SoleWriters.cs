@@ -47,8 +47,6 @@ internal sealed class SoleWriters(Replica replica)
         return last is null || inARow >= Streak;
     }
 
-    /// <summary>
-    /// This node's last change of a key, with the ballot and the revision that the key had before it.
-    /// </summary>
+    /// <summary>This node's last change of a key, with the ballot and revision that the key had before it.</summary>
     private sealed record LastChange(Key Key, OperationId Id, Ballot Accepted, long Revision, int InARow);
 }

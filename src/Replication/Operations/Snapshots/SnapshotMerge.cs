@@ -28,9 +28,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private readonly Dictionary<Key, SlotState> _slots = [];
     private long _slotBytes;
 
-    /// <summary>
-    /// The number of commit records on which the snapshots disagree. Such a commit may never be chosen.
-    /// </summary>
+    /// <summary>How many commit records the snapshots disagree on. Such a commit may never be chosen.</summary>
     private int _disputedSlots;
 
     /// <summary>Whether a replica reported client traffic with its digest. Saved, since it is reported once.</summary>

@@ -16,9 +16,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
 
-    /// <summary>
-    /// The longest pause between two pages, in milliseconds. A page that took longer was mostly waiting.
-    /// </summary>
+    /// <summary>The longest pause between pages, in milliseconds. A page that took longer was mostly waiting.</summary>
     private const int LongestThrottle = 200;
 
     private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
@@ -72,9 +70,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         : prefix == "" && !cursor.InApplications ? cursor with { InApplications = true, From = "" }
         : null;
 
-    /// <summary>
-    /// Pauses for as long as the last page took, so that a backup leaves half of the time to clients.
-    /// </summary>
+    /// <summary>Pauses for as long as the last page took, so that a backup leaves half the time to clients.</summary>
     private Task ThrottleAsync(TimeSpan worked) => Task.Delay(
         TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestThrottle)), cluster.Time);
 

@@ -73,8 +73,8 @@ internal sealed class Coordinator(
             cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
-    /// <summary>Records the retries among the requests in the retry log, or returns why that failed.</summary>
-    /// <returns>Null once the retries among them are in the retry log (rule R104).</returns>
+    /// <summary>Records the retries among the requests in the retry log (rule R104).</summary>
+    /// <returns>Why that failed; null if it succeeded.</returns>
     private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
     {
         // Refresh the cached retry log before locking the keys, so that other operations do not wait for that read.

@@ -9,9 +9,7 @@ internal static class EarlierCommits
 {
     /// <summary>Looks for an earlier attempt of a transaction in the entries that it has locked or read.</summary>
     /// <param name="stamp">The transaction's operation id and timestamps.</param>
-    /// <param name="states">
-    /// The states of the entries. This method sets their <see cref="KeyState.MayHaveLost"/>.
-    /// </param>
+    /// <param name="states">The entries' states. This method sets their <see cref="KeyState.MayHaveLost"/>.</param>
     /// <returns>
     /// A result if the transaction must not run, otherwise null; and the id and timestamps as updated from the retry
     /// log.

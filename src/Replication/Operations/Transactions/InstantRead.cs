@@ -15,14 +15,10 @@ namespace OrleansKv.Replication.Operations.Transactions;
 internal sealed class InstantRead(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
 {
-    /// <summary>
-    /// How many pairs of reads are compared at most. The second read of a pair is the first of the next.
-    /// </summary>
+    /// <summary>The most pairs of reads to compare. The second read of a pair is the first of the next.</summary>
     private const int Tries = 2;
 
-    /// <summary>
-    /// How many keys are read in parallel to find an earlier attempt. Each may hold a value of 1 MiB.
-    /// </summary>
+    /// <summary>How many keys are read in parallel to find an earlier attempt. Each may hold a 1 MiB value.</summary>
     private const int SearchedTogether = 8;
 
     private static readonly WriteResult NoMemory =

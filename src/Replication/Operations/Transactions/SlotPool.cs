@@ -97,9 +97,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         return (0, null);
     }
 
-    /// <summary>
-    /// Removes the commit record from a slot of any node. A slot that this node is using is left alone.
-    /// </summary>
+    /// <summary>Removes the commit record from a slot of any node. Skips a slot that this node is using.</summary>
     public async Task EmptyAsync(SlotExecution slot)
     {
         if (slot.Node != cluster.Self)

@@ -106,9 +106,7 @@ internal sealed class TransactionQueue(
     }
 
     /// <summary>Frees the keys of a group, and starts the groups that can now be formed.</summary>
-    /// <param name="unfinished">
-    /// The unfinished members of the group that has ended; null: a deadline has passed.
-    /// </param>
+    /// <param name="unfinished">The unfinished members of the group that ended; null: a deadline has passed.</param>
     /// <param name="freed">The keys of that group.</param>
     private void Reschedule(List<GroupMember>? unfinished, Key[] freed)
     {

@@ -4,7 +4,6 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Encodes and decodes the messages that list keys.</summary>
 internal static class ListingCodec
 {
     public static void Write(ByteWriter to, KeySelection keys)

@@ -89,9 +89,7 @@ public abstract record PeerReply
 
     /// <summary>The key counts and hashes of a whole range, computed from the replica's running totals.</summary>
     /// <param name="Epoch">The clear epoch of the replica.</param>
-    /// <param name="Of">
-    /// The counts and hashes; null if they are not known, or too many rows are outside the range.
-    /// </param>
+    /// <param name="Of">The counts and hashes; null if unknown, or if too many rows are outside the range.</param>
     internal sealed record Census(long Epoch, KeyCensus? Of) : PeerReply;
 
     /// <summary>
@@ -137,7 +135,6 @@ public abstract record PeerReply
         long Epoch, IReadOnlyDictionary<NodeId, long> Examined, IReadOnlyList<StoredCopy> Held) : PeerReply;
 
     /// <summary>A replica's clear epoch and lower bound for new revisions, which its rows alone do not show.</summary>
-    /// <param name="Epoch">The replica's clear epoch.</param>
     /// <param name="Revision">The replica's lower bound for the revisions of keys without a row.</param>
     /// <param name="HasErasedCleared">
     /// Whether all rows of older clear epochs are erased, so that the revision floor covers them.

@@ -6,7 +6,6 @@ using Kind = OrleansKv.Replication.Peers.MessageKind;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Encodes and decodes the replies on the peer stream.</summary>
 internal static class PeerReplyCodec
 {
     public static void Write(ByteWriter to, PeerReply reply)

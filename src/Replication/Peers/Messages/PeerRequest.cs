@@ -72,9 +72,7 @@ public abstract record PeerRequest
     /// </param>
     internal sealed record Page(KeySelection Keys, int Values, int Bytes) : PeerRequest(Counts.InConfiguration)
     {
-        /// <summary>
-        /// The highest size limit of a page. A page that exceeds it by one entry still fits into a frame.
-        /// </summary>
+        /// <summary>The highest size limit of a page. A page that exceeds it by one entry still fits a frame.</summary>
         public const int MaxBytes = 1024 * 1024;
 
         /// <summary>The highest size limit for which <see cref="SkipsHistories"/> is true.</summary>
@@ -114,9 +112,7 @@ public abstract record PeerRequest
     /// <param name="Limit">The maximum number of rows with an entry that the digest covers.</param>
     internal sealed record Block(KeySelection Keys, int Limit, long Snapshot) : PeerRequest(Counts.Anywhere)
     {
-        /// <summary>
-        /// Whether to also return the rows as backup records. Only this node's own replica supports that.
-        /// </summary>
+        /// <summary>Whether to also return the rows as backup records. Only the local replica supports that.</summary>
         public bool WithRecords { get; init; }
     }
 
@@ -180,9 +176,7 @@ public abstract record PeerRequest
         /// </summary>
         public const int TriesOfAll = 8;
 
-        /// <summary>
-        /// Whether the replica may answer with the digest of all its rows, if it knows that (rule R129).
-        /// </summary>
+        /// <summary>Whether the replica may answer with the digest of all its rows, if known (rule R129).</summary>
         public bool MayCoverAll { get; init; }
     }
 
@@ -190,9 +184,7 @@ public abstract record PeerRequest
     /// <param name="After">The key after which to start; null to start at the first key.</param>
     internal sealed record Copy(string? After, int Limit) : PeerRequest(Counts.InConfiguration);
 
-    /// <summary>
-    /// Asks a node that is about to be removed to refuse new writes, and to finish those in progress.
-    /// </summary>
+    /// <summary>Asks a node that is about to be removed to refuse new writes, and finish those in progress.</summary>
     public sealed record Drain() : PeerRequest(Counts.InConfiguration);
 
     /// <summary>

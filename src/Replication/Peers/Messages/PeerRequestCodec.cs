@@ -6,7 +6,6 @@ using Kind = OrleansKv.Replication.Peers.MessageKind;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Encodes and decodes the requests on the peer stream.</summary>
 internal static class PeerRequestCodec
 {
     public static void Write(ByteWriter to, PeerRequest request)

@@ -5,9 +5,7 @@ namespace OrleansKv.Replication.Peers;
 /// <summary>A node's status, which it sends in every pong.</summary>
 /// <param name="HasVote">The node is a voter, so its answers count for a majority.</param>
 /// <param name="UnixTime">The clock of the node when it replies, in Unix milliseconds.</param>
-/// <param name="Epoch">
-/// The clear epoch of the node, so that a peer that missed a clear learns of it (rule R33).
-/// </param>
+/// <param name="Epoch">The clear epoch of the node, so that a peer that missed a clear learns of it (rule R33).</param>
 /// <param name="IsFull">The node refuses values because its disk is nearly full.</param>
 /// <param name="IsYielding">
 /// Whether other nodes should take over this node's keys, because it is stopping or its disk hangs.
@@ -24,16 +22,12 @@ public sealed record PeerStatus(
     /// <summary>The silos that the node's own silo considers active; empty if that silo is down (rule R110).</summary>
     public NodeSet ActiveSilos { get; init; }
 
-    /// <summary>
-    /// The version of the history policies in the node's replica, chosen or not; 0 for none (rule R132).
-    /// </summary>
+    /// <summary>The history policy version in the node's replica, chosen or not; 0 for none (rule R132).</summary>
     public long StoredPolicies { get; init; }
 
     /// <summary>The lowest version of the history policies that the node's writes use; 0 for none.</summary>
     public long UsedPolicies { get; init; }
 
-    /// <summary>
-    /// The node's speed measurements. Only replies to pings have them, and only from releases after 0.7.
-    /// </summary>
+    /// <summary>The node's speed measurements. Only pongs have them, and only from releases after 0.7.</summary>
     internal SpeedReport? Speed { get; init; }
 }

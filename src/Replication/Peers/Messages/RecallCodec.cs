@@ -4,9 +4,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>
-/// Encodes and decodes the lookup of an operation id that an entry has dropped, and its answer (rule R70).
-/// </summary>
+/// <summary>Encodes and decodes the lookup of a dropped operation id, and its answer (rule R70).</summary>
 internal static class RecallCodec
 {
     public static void Write(ByteWriter to, IdQuery query)

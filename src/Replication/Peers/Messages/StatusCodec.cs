@@ -2,7 +2,6 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>Encodes and decodes the status that a node sends to its peers.</summary>
 internal static class StatusCodec
 {
     /// <summary>Status flag: the set of active silos follows.</summary>
