@@ -13,7 +13,7 @@ internal sealed class Ballast(string folder, long bytes)
     private bool _isHeld = File.Exists(Path.Combine(folder, FileName));
     private bool _isWhole; // a file of an earlier start may have been allocated for a smaller reserve
 
-    /// <summary>Deletes the ballast file if the disk is nearly full, and recreates it once there is room.</summary>
+    /// <summary>Deletes the ballast file if the disk is nearly full, and restores it once there is room.</summary>
     /// <param name="surplus">Free bytes that neither the reserve nor a compaction needs.</param>
     /// <returns>Whether the free space has changed.</returns>
     public bool Adjust(long freeBytes, long surplus)

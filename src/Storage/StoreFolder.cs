@@ -122,7 +122,7 @@ internal sealed class StoreFolder : IDisposable
                 Directory.Delete(links, recursive: true);
     }
 
-    /// <summary>Creates the folder. On Unix only the node's user may read it, because values are unencrypted.</summary>
+    /// <summary>Creates the folder. On Unix only the node's user may read it, since values are not encrypted.</summary>
     private static void MakePrivate(string path)
     {
         const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
