@@ -17,6 +17,11 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
     public override ValueTask<IConnection> ConnectAsync(IPEndPoint server, CancellationToken cancellation) =>
         new(new Caller(grains, written));
 
+    /// <summary>Orleans reports a call that expired during placement as canceled.</summary>
+    private static bool IsTransient(Exception e, CancellationToken cancellation) =>
+        e is OrleansException or TimeoutException
+        || (e is OperationCanceledException && !cancellation.IsCancellationRequested);
+
     private sealed class Caller(IGrainFactory grains, Func<long, long[]>? written) : IConnection
     {
         /// <summary>
@@ -38,7 +43,7 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
                     await call.WaitAsync(cancellation);
                     return Outcome.Success;
                 }
-                catch (Exception e) when (e is OrleansException or TimeoutException)
+                catch (Exception e) when (IsTransient(e, cancellation))
                 {
                     await Task.Delay(RetryPause, cancellation);
                 }
@@ -54,7 +59,7 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
                     var value = await grains.GetGrain<IKeyGrain>(KeyName(key)).GetAsync();
                     return value.Value is null ? Outcome.Absent : Outcome.Success;
                 }
-                catch (Exception e) when (e is OrleansException or TimeoutException)
+                catch (Exception e) when (IsTransient(e, cancellation))
                 {
                     await Task.Delay(RetryPause, cancellation);
                 }
