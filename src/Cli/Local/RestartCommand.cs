@@ -10,6 +10,12 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
     private const int SharedLevel = 5;
 
     /// <summary>
+    /// How long the first restarted node runs before the last one stops. Nodes keep a busy key's older operation ids
+    /// only in memory, and a retry needs those of the 6 s before its first attempt (rule R70).
+    /// </summary>
+    private static readonly TimeSpan IdHistory = TimeSpan.FromSeconds(7);
+
+    /// <summary>
     /// A terminal that defers output errors, so that stopped nodes are started again even if the output pipe closes, as
     /// with "| head".
     /// </summary>
@@ -38,8 +44,13 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         var program = NodeLauncher.Of(terminal, home);
         var nodes = await cluster.CatchingUp.MembersAsync(cluster.Names, cancellation);
         await CheckAllAsync(cluster, nodes, cancellation);
+        var history = Task.CompletedTask;
         for (var i = 0; i < nodes.Count; i++)
+        {
+            if (i == nodes.Count - 1) await history;
             await RestartAsync(cluster, program, nodes[i], [.. nodes.Skip(i + 1)], cancellation);
+            if (i == 0) history = Task.Delay(IdHistory, terminal.Time, cancellation);
+        }
         ((DeferredErrorWriter)_steady.Out).Check();
         return ExitCode.Ok;
     }
