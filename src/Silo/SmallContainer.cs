@@ -34,8 +34,32 @@ internal static class SmallContainer
         if (heap < MemoryLimit.NeededHeapBytes) return;
         var container = heap * 4 / 3;
         var caches = heap / 8;
-        AppContext.SetData("GCHeapHardLimit", (ulong)((container * 9 / 10) - NativeBytes - caches));
+        var limit = (container * 9 / 10) - NativeBytes - caches;
+        AppContext.SetData("GCHeapHardLimit", (ulong)limit);
         GC.RefreshMemoryLimit();
+        new Thread(() => CollectBelow(limit)) { IsBackground = true, Name = "Heap guard" }.Start();
+    }
+
+    /// <summary>
+    /// Collects garbage before the heap reaches its limit. When an allocation at the limit triggers the collection,
+    /// it can still fail afterward, although much memory was freed.
+    /// </summary>
+    private static void CollectBelow(long limit)
+    {
+        var live = 0L;
+        while (true)
+        {
+            var used = GC.GetTotalMemory(forceFullCollection: false);
+            live = Math.Min(live, used);
+            if (used > limit * 7 / 10 && used > live + ((limit - live) / 3))
+            {
+                GC.Collect();
+                live = GC.GetTotalMemory(forceFullCollection: false);
+            }
+#pragma warning disable RS0030 // the thread pool may be starved just when this is needed
+            Thread.Sleep(used > limit / 3 ? 5 : 50);
+#pragma warning restore RS0030
+        }
     }
 
     /// <summary>Saves over 100 MB with large values, and costs them about a tenth more processor time.</summary>
