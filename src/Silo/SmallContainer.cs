@@ -34,30 +34,34 @@ internal static class SmallContainer
         if (heap < MemoryLimit.NeededHeapBytes) return;
         var container = heap * 4 / 3;
         var caches = heap / 8;
-        var limit = (container * 9 / 10) - NativeBytes - caches;
-        AppContext.SetData("GCHeapHardLimit", (ulong)limit);
+        var room = container - NativeBytes - caches;
+        AppContext.SetData("GCHeapHardLimit", (ulong)Math.Min(room, heap));
         GC.RefreshMemoryLimit();
-        new Thread(() => CollectBelow(limit)) { IsBackground = true, Name = "Heap guard" }.Start();
+
+        // The last tenth of the container is a reserve for bursts. A hard limit that excluded it would end the process
+        // while that memory was still free.
+        var target = room - (container / 10);
+        new Thread(() => CollectBelow(target)) { IsBackground = true, Name = "Heap guard" }.Start();
     }
 
     /// <summary>
-    /// Collects garbage before the heap reaches its limit. When an allocation at the limit triggers the collection,
-    /// it can still fail afterward, although much memory was freed.
+    /// Collects garbage before the heap reaches the target size. Waiting for the hard limit is too late: an allocation
+    /// that triggers a collection there can still fail afterward, although much memory was freed.
     /// </summary>
-    private static void CollectBelow(long limit)
+    private static void CollectBelow(long target)
     {
         var live = 0L;
         while (true)
         {
             var used = GC.GetTotalMemory(forceFullCollection: false);
             live = Math.Min(live, used);
-            if (used > limit * 7 / 10 && used > live + ((limit - live) / 3))
+            if (used > target * 7 / 10 && used > live + ((target - live) / 3))
             {
                 GC.Collect();
                 live = GC.GetTotalMemory(forceFullCollection: false);
             }
 #pragma warning disable RS0030 // the thread pool may be starved just when this is needed
-            Thread.Sleep(used > limit / 3 ? 5 : 50);
+            Thread.Sleep(used > target / 3 ? 5 : 50);
 #pragma warning restore RS0030
         }
     }
