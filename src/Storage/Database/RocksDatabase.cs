@@ -440,6 +440,29 @@ internal sealed class RocksDatabase : IDisposable
     public void Dispose()
     {
         if (_isClosed) return;
+        EndUses();
+        foreach (var family in _families) rocksdb_column_family_handle_destroy(family);
+        rocksdb_close(_database);
+        _limit.Dispose();
+    }
+
+    /// <summary>
+    /// Stops a database whose folder was replaced, without closing it. Closing would write this database's manifest
+    /// into the other folder, and delete files there. RocksDB keeps its memory, and its lock on the path, until the
+    /// process exits.
+    /// </summary>
+    public void Abandon()
+    {
+        if (_isClosed) return;
+        nint error = 0;
+        rocksdb_disable_file_deletions(_database, ref error);
+        if (error != 0) rocksdb_free(error);
+        rocksdb_cancel_all_background_work(_database, waits: 1);
+        EndUses();
+    }
+
+    private void EndUses()
+    {
         _isClosed = true;
         SpinWait.SpinUntil(() => Volatile.Read(ref _uses) == 0);
         lock (_snapshots)
@@ -448,9 +471,6 @@ internal sealed class RocksDatabase : IDisposable
             foreach (var snapshot in _snapshots) rocksdb_release_snapshot(_database, snapshot);
             _snapshots.Clear();
         }
-        foreach (var family in _families) rocksdb_column_family_handle_destroy(family);
-        rocksdb_close(_database);
-        _limit.Dispose();
     }
 
     private void ThrowIf(nint error)

@@ -42,6 +42,12 @@ internal static partial class RocksNative
     public static partial void rocksdb_close(nint database);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_disable_file_deletions(nint database, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_cancel_all_background_work(nint database, byte waits);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_column_family_handle_destroy(nint family);
 
     [LibraryImport(Library)]

@@ -20,6 +20,10 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>The name of the manifest at the last check.</summary>
     private string _manifest = "";
 
+    /// <summary>Whether another folder has taken the place of the database. Safe on any thread.</summary>
+    public bool IsReplaced =>
+        FileIdentity.IsGoneFromPath(_anchor, _anchorPath) && Directory.Exists(StoreFolder.DatabaseIn(folder.Path));
+
     /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
     {

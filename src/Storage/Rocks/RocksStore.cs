@@ -437,11 +437,12 @@ public sealed class RocksStore : IAcceptorStore
         _isDisposed = true;
         _summary.WaitForSave();
         // After a failure the statistics may not match the disk, and the next start would trust them.
-        var isIntact = !_isBroken && Loss is null;
+        var isIntact = !_isBroken && Loss is null && !_files.IsReplaced;
         if (isIntact && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
         _reclaimer.Dispose();
         _writer.Dispose();
-        _database.Dispose();
+        if (_files.IsReplaced) _database.Abandon();
+        else _database.Dispose();
         _mark.Dispose();
         _log?.Dispose();
         _files.Dispose();

@@ -128,6 +128,31 @@ public sealed class FileCheckTests : IDisposable
         AssertStops(store, "was moved away");
     }
 
+    /// <summary>The operator restores a copy, and has forgotten to stop the node first.</summary>
+    [UnixTheory, InlineData(false), InlineData(true)]
+    public void Closing_does_not_change_a_copy_that_took_the_place_of_the_folder(bool isCleanStop)
+    {
+        using var parked = new TempFolder();
+        using var store = Open(_folder);
+        store.PutAll(Samples.Keys(Keys), 1, "in the copy");
+        using var copy = _folder.Copy();
+        var before = copy.Content();
+        store.PutAll(Samples.Keys(Keys), 2, "later");
+        store.Flush();
+        Directory.Move(_folder.Path, parked["original"]);
+        Directory.Move(copy.Path, _folder.Path);
+        if (isCleanStop) store.FlushForStop();
+        store.Dispose();
+
+        Directory.Move(_folder.Path, copy.Path);
+        Directory.Move(parked["original"], _folder.Path);
+        Assert.Equal(before.Keys.Order(), copy.Content().Keys.Order());
+        Assert.Equal(before, copy.Content());
+        AssertWhole(copy, 1);
+        using var original = _folder.Copy();
+        AssertWhole(original, 2);
+    }
+
     [UnixFact]
     public void A_deleted_mark_is_written_again()
     {
