@@ -24,6 +24,16 @@ public sealed class RepeatTests
         double Age(int sent) => double.Parse(_net.Ages[sent]!, System.Globalization.CultureInfo.InvariantCulture);
     }
 
+    /// <summary>A node takes an age of zero for a first attempt.</summary>
+    [Fact]
+    public async Task A_retry_that_follows_immediately_has_an_age_above_zero()
+    {
+        _net.Then(new IOException("connection reset")).Then(200, "ETag", "\"7\"");
+        using var client = _net.Client(nodes: 2);
+        Assert.Equal(new WriteResult.Committed(7, false), await client.TrySetAsync("k", Text).Soon());
+        Assert.Equal([null, "0.001"], _net.Ages);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -177,6 +177,9 @@ internal enum Repetition
 /// </summary>
 internal sealed class RepeatAge(TimeProvider time)
 {
+    /// <summary>The least age of a retry. Ages are sent in milliseconds, and zero stands for a first attempt.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromMilliseconds(1);
+
     private long? _sent;
 
     /// <summary>
@@ -191,7 +194,8 @@ internal sealed class RepeatAge(TimeProvider time)
     public async Task<Attempt<TReply>> TryAsync<TReply>(Func<TimeSpan?, Task<Attempt<TReply>>> attempt)
     {
         var start = time.GetTimestamp();
-        var end = await attempt(_sent is { } sent ? time.GetElapsedTime(sent) : null).ConfigureAwait(false);
+        TimeSpan? age = _sent is { } sent ? time.GetElapsedTime(sent) : null;
+        var end = await attempt(age < MinAge ? MinAge : age).ConfigureAwait(false);
         if (end is Attempt<TReply>.Lost lost && _sent is null) (_sent, Received) = (start, lost.Received);
         if (end is Attempt<TReply>.Lost) LostAnswers++;
         return end;
