@@ -50,7 +50,7 @@ internal sealed class LocalClient(
     {
         var (valid, given) = (KeyOf(key, nameof(key)), options.Checked());
         var ended = await RunAsync<ReadResult>(
-            Operation.Get(key, given.Deadline),
+            Operation.Get(key, given.Deadline) with { IsLocal = given.Consistency == Consistency.Local },
             async stop => node.IsStranded
                 ? new Attempt<ReadResult>.Answered(new ReadResult.Unavailable(Stranded), true)
                 : await Calls.GetAsync(valid, given.Consistency, stop) switch

@@ -138,8 +138,11 @@ internal sealed class NodePool : IDisposable
         string name, KvRequest request, TimeSpan? deadline, CancellationToken cancellation)
     {
         _hasStarted = true;
+        // Passing on the time that is left would replace the longer deadline for a busy store.
+        var waitsWhileBusy = deadline is null && Options.WhileBusy is not null;
         return StartTurns.OfProcess.RunAsync(
-            left => _sender.SendAsync(name, _servers, request, left, cancellation, _later, _isLost),
+            left => _sender.SendAsync(
+                name, _servers, request, waitsWhileBusy ? null : left, cancellation, _later, _isLost),
             deadline ?? Options.Retry.Deadline, cancellation);
     }
 

@@ -15,7 +15,13 @@ internal static class KeyRequests
         if (raw) path = KeyAddress.With(path, "raw");
         if (consistency == Consistency.Local) path = KeyAddress.With(path, "consistency=local");
         if (consistency == Consistency.Settled) path = KeyAddress.With(path, "consistency=settled");
-        return new(HttpMethod.Get, path) { IsRaw = raw, IsUrgent = UrgentKeys.IsUrgent(key.Text), IsForOneKey = true };
+        return new(HttpMethod.Get, path)
+        {
+            IsRaw = raw,
+            IsUrgent = UrgentKeys.IsUrgent(key.Text),
+            IsForOneKey = true,
+            IsLocal = consistency == Consistency.Local,
+        };
     }
 
     public static KvRequest Change(PreparedOperation prepared)

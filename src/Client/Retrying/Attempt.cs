@@ -131,6 +131,9 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
     /// <summary>Whether the operation reads or changes a single key, unlike a listing or a transaction.</summary>
     public bool IsForOneKey { get; init; }
 
+    /// <summary>Whether the operation reads only one node's replica, which also works during an outage.</summary>
+    public bool IsLocal { get; init; }
+
     public static Operation Get(string key, TimeSpan? deadline) =>
         new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key), IsForOneKey = true };
 

@@ -140,7 +140,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     // A node that was only overloaded has not failed, so the client stays there.
                     Note(operation, run.Overloads > 0 ? [target] : targets, target, end, window);
-                    if (WhileBusy is not null && !operation.IsUrgent) NoteOutage(end, began);
+                    if (WhileBusy is not null && !operation.IsUrgent && !operation.IsLocal) NoteOutage(end, began);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {

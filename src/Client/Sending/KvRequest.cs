@@ -47,6 +47,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <inheritdoc cref="Operation.IsForOneKey"/>
     public bool IsForOneKey { get; init; }
 
+    /// <inheritdoc cref="Operation.IsLocal"/>
+    public bool IsLocal { get; init; }
+
     /// <summary>How many operations a batch has: its answer has a result for each.</summary>
     public int Operations { get; init; }
 

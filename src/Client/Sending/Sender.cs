@@ -35,6 +35,7 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
             Bytes = request.Body?.Length ?? 0,
             IsUrgent = request.IsUrgent,
             IsForOneKey = request.IsForOneKey,
+            IsLocal = request.IsLocal,
         };
         var ending = await loop.RunAsync<KvReply>(operation, servers, TryAsync, cancellation, later)
             .ConfigureAwait(false);

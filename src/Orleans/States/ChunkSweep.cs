@@ -20,8 +20,8 @@ internal sealed class ChunkSweep(ProviderStore store, ILogger<ChunkSweep> logger
     private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The shortest pause between sweeps. It exceeds a live writer's renewal interval plus the deadline for writing a
-    /// chunk.
+    /// The shortest pause between sweeps. It exceeds a live writer's renewal interval plus the usual deadline for
+    /// writing a chunk. A writer that waits longer for a busy store may be fenced.
     /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
 

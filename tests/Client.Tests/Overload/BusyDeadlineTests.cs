@@ -1,3 +1,4 @@
+using System.Net;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Client.Tests.Support;
 
@@ -78,11 +79,64 @@ public sealed class BusyDeadlineTests
         Assert.All(await Task.WhenAll(calls).Soon(), ended => Assert.Null(ended.Error));
     }
 
-    /// <summary>Runs one call. Outside the test's context, each timer continues it before time moves on.</summary>
-    private Task<RetryResult<int>> RunAsync(Operation operation, Func<Attempt<int>> attempt) => Task.Run(async () =>
+    [Fact]
+    public async Task The_first_call_of_an_HTTP_client_waits_like_the_others()
     {
-        var call = _loop.RunAsync<int>(operation, ["A"], (_, _, _) => Task.FromResult(attempt()), default);
+        using var client = HttpClientOf(_ => Seconds < 30 ? "overloaded" : null);
+        Assert.IsType<ReadResult.Found>(await FinishAsync(() => client.TryGetAsync("k")));
+    }
+
+    [Fact]
+    public async Task Local_reads_do_not_hide_an_outage()
+    {
+        using var client = HttpClientOf(query => query.Contains("consistency=local") ? null : "unavailable");
+        var local = new ReadOptions { Consistency = Consistency.Local };
+        await client.TryGetAsync("k", local).Soon();
+        var ended = await Task.Run(async () =>
+        {
+            var call = client.TrySetAsync("k", Value.FromText("v"));
+            while (!call.IsCompleted)
+            {
+                Assert.IsType<ReadResult.Found>(await client.TryGetAsync("k", local));
+                _time.Advance(TimeSpan.FromMilliseconds(100));
+            }
+            return await call;
+        }).Soon();
+        Assert.IsType<WriteResult.NotApplied>(ended);
+        Assert.InRange(Seconds, 8, 11);
+    }
+
+    /// <param name="problemOf">Gets the query of a request, and returns the type of a 503, or null for a value.</param>
+    private HttpKeyValueClient HttpClientOf(Func<string, string?> problemOf) => new(
+        new() { Nodes = { "a:1" }, CreateHandler = () => new Node(problemOf), WhileBusy = _loop.WhileBusy },
+        null, _time, new UnshuffledRandom());
+
+    private Task<RetryResult<int>> RunAsync(Operation operation, Func<Attempt<int>> attempt) =>
+        FinishAsync(() => _loop.RunAsync<int>(operation, ["A"], (_, _, _) => Task.FromResult(attempt()), default));
+
+    /// <summary>Runs one call. Outside the test's context, each timer continues it before time moves on.</summary>
+    private Task<T> FinishAsync<T>(Func<Task<T>> start) => Task.Run(async () =>
+    {
+        var call = start();
         while (!call.IsCompleted) _time.AdvanceToNextTimer();
         return await call;
     }).Soon();
+
+    private sealed class Node(Func<string, string?> problemOf) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (problemOf(request.RequestUri!.Query) is { } problem)
+                return Task.FromResult(new HttpResponseMessage(HttpStatusCode.ServiceUnavailable)
+                {
+                    Content = new StringContent($$"""{"type":"urn:orleanskv:{{problem}}"}"""),
+                });
+            return Task.FromResult(new HttpResponseMessage
+            {
+                Content = new StringContent("v"),
+                Headers = { { "ETag", "\"1\"" }, { "Served-By", "OrleansKv" } },
+            });
+        }
+    }
 }
