@@ -131,6 +131,9 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
     /// <summary>Whether the operation reads or changes a single key, unlike a listing or a transaction.</summary>
     public bool IsForOneKey { get; init; }
 
+    /// <summary>Whether the operation reads only one node's replica, which also works during an outage.</summary>
+    public bool IsLocal { get; init; }
+
     public static Operation Get(string key, TimeSpan? deadline) =>
         new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key), IsForOneKey = true };
 
@@ -177,6 +180,9 @@ internal enum Repetition
 /// </summary>
 internal sealed class RepeatAge(TimeProvider time)
 {
+    /// <summary>The least age of a retry. Ages are sent in milliseconds, and zero stands for a first attempt.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromMilliseconds(1);
+
     private long? _sent;
 
     /// <summary>
@@ -191,7 +197,8 @@ internal sealed class RepeatAge(TimeProvider time)
     public async Task<Attempt<TReply>> TryAsync<TReply>(Func<TimeSpan?, Task<Attempt<TReply>>> attempt)
     {
         var start = time.GetTimestamp();
-        var end = await attempt(_sent is { } sent ? time.GetElapsedTime(sent) : null).ConfigureAwait(false);
+        TimeSpan? age = _sent is { } sent ? time.GetElapsedTime(sent) : null;
+        var end = await attempt(age < MinAge ? MinAge : age).ConfigureAwait(false);
         if (end is Attempt<TReply>.Lost lost && _sent is null) (_sent, Received) = (start, lost.Received);
         if (end is Attempt<TReply>.Lost) LostAnswers++;
         return end;
