@@ -48,6 +48,39 @@ public sealed partial class MemberNameTests
         Assert.Equal(Ada with { Percent = 26 }, await store.GetAsync("k", CamelCase.Default.Flag));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Calls_with_and_without_a_snake_case_context_see_what_the_other_wrote(bool isWrittenWithContext)
+    {
+        var json = new JsonSerializerOptions(JsonSerializerOptions.Web) { TypeInfoResolver = SnakeCase.Default };
+        await using var store = await InMemoryKeyValueClient.StartAsync(json);
+        var (account, type) = (new Account("ada", 5, new("bob", 7, null)), SnakeCase.Default.Account);
+        await (isWrittenWithContext ? store.SetAsync("k", account, type) : store.SetAsync("k", account));
+        Assert.Contains(isWrittenWithContext ? "user_name" : "userName", await store.GetStringAsync("k"));
+
+        var updated = isWrittenWithContext
+            ? await store.UpdateAsync<Account>("k", Deposit)
+            : await store.UpdateAsync("k", Deposit, type);
+        Assert.Equal(account with { TotalCents = 6 }, updated.Value);
+
+        static Account Deposit(Account? old) => old! with { TotalCents = old.TotalCents + 1 };
+    }
+
+    [Theory]
+    [InlineData(JsonSerializerDefaults.General), InlineData(JsonSerializerDefaults.Web)]
+    public void Word_separators_are_ignored_only_under_a_policy_that_has_them_and_without_a_better_match(
+        JsonSerializerDefaults defaults)
+    {
+        var kebab = Info<Account[]>(new(defaults) { PropertyNamingPolicy = JsonNamingPolicy.KebabCaseUpper });
+        Assert.Equal("ada", NameIn("""[{"userName":"ada"}]""", kebab));
+        Assert.Equal("ada", NameIn("""[{"user_name":"ada"}]""", kebab));
+        Assert.Equal("ada", NameIn("""[{"user-name":"ada","userName":"bob"}]""", kebab));
+        Assert.Null(NameIn("""[{"_userName":"ada"}]""", kebab));
+        Assert.Null(NameIn("""[{"user_name":"ada"}]""", Info<Account[]>(new(defaults))));
+
+        static string? NameIn(string json, JsonTypeInfo<Account[]> type) => Json(json).ToObject(type)![0].UserName;
+    }
+
     [Fact]
     public void Names_in_any_case_are_read_at_every_depth_with_every_kind_of_contract()
     {
@@ -157,6 +190,8 @@ public sealed partial class MemberNameTests
 
     internal sealed record Flag(bool On, int Percent, string User);
 
+    internal sealed record Account(string UserName, int TotalCents, Account? PaidBy);
+
     internal readonly record struct Point(int X, int Y);
 
     internal sealed record Everything(List<Flag> Flags, Dictionary<string, Flag[]> ByName, Point? Where)
@@ -200,6 +235,10 @@ public sealed partial class MemberNameTests
         public override void Write(Utf8JsonWriter writer, Wrapper value, JsonSerializerOptions options) =>
             JsonSerializer.Serialize(writer, value.Flag, options);
     }
+
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+    [JsonSerializable(typeof(Account))]
+    internal sealed partial class SnakeCase : JsonSerializerContext;
 
     [JsonSerializable(typeof(Everything))]
     internal sealed partial class Plain : JsonSerializerContext;

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv;
@@ -10,6 +11,7 @@ namespace OrleansKv;
 /// <summary>
 /// Reads JSON whose member names may differ in case from those of the contract. The clients write camelCase, while a
 /// plain JsonSerializerContext expects the names of the C# properties, and would silently leave them at their defaults.
+/// If the contract or its context has a naming policy such as snake_case, names may also differ in word separators.
 /// </summary>
 /// <remarks>
 /// The names are corrected in a copy of the JSON. PropertyNameCaseInsensitive alone is not enough: it cannot be applied
@@ -17,8 +19,9 @@ namespace OrleansKv;
 /// </remarks>
 internal sealed class MemberNames
 {
-    private static readonly ConditionalWeakTable<JsonTypeInfo, StrongBox<bool>> Polymorphic = [];
+    private static readonly ConditionalWeakTable<JsonTypeInfo, StrongBox<bool>> BeyondCase = [];
     private static readonly ConditionalWeakTable<JsonTypeInfo, ILookup<string, JsonPropertyInfo>> Members = [];
+    private static readonly ConditionalWeakTable<JsonTypeInfo, ILookup<string, JsonPropertyInfo>> JoinedMembers = [];
     private static readonly ConditionalWeakTable<JsonTypeInfo, JsonTypeInfo> CaseInsensitive = [];
 
     private readonly ReadOnlyMemory<byte> _json;
@@ -39,7 +42,7 @@ internal sealed class MemberNames
     public static object? Deserialize(ReadOnlyMemory<byte> json, JsonTypeInfo type)
     {
         var ignoresCase = type.Options.PropertyNameCaseInsensitive;
-        if (ignoresCase && !Polymorphic.GetValue(type, root => new(HasDiscriminator(root, []))).Value)
+        if (ignoresCase && !BeyondCase.GetValue(type, root => new(NeedsMoreThanCase(root, []))).Value)
             return JsonSerializer.Deserialize(json.Span, type);
 
         var names = new MemberNames(json);
@@ -58,17 +61,35 @@ internal sealed class MemberNames
         MaxDepth = options.MaxDepth,
     };
 
-    /// <summary>Whether the type, or any type that it contains, is polymorphic.</summary>
-    private static bool HasDiscriminator(JsonTypeInfo? type, HashSet<Type> seen)
+    /// <summary>Whether the type, or any type that it contains, is polymorphic or separates words.</summary>
+    private static bool NeedsMoreThanCase(JsonTypeInfo? type, HashSet<Type> seen)
     {
         if (type is null || !seen.Add(type.Type)) return false;
-        if (type.PolymorphismOptions is not null) return true;
+        if (type.PolymorphismOptions is not null || MaySeparateWords(type)) return true;
         var inner = type.ElementType is { } element
             ? [element]
             : type.Properties.Where(member => IsMapped(member) && member.CustomConverter is null)
                 .Select(member => member.PropertyType);
-        return inner.Any(each => HasDiscriminator(ContractOf(each, type.Options), seen));
+        return inner.Any(each => NeedsMoreThanCase(ContractOf(each, type.Options), seen));
     }
+
+    /// <summary>
+    /// Whether the program may write this type both in camelCase and with separators. A context that serves as the
+    /// resolver of other options follows their policy, and applies its own only to calls that pass its JsonTypeInfo.
+    /// </summary>
+    private static bool MaySeparateWords(JsonTypeInfo type)
+    {
+        return type.Kind == JsonTypeInfoKind.Object
+            && (Separates(type.Options) || Separates((type.OriginatingResolver as JsonSerializerContext)?.Options));
+
+        static bool Separates(JsonSerializerOptions? options) =>
+            options?.PropertyNamingPolicy is { } policy && policy != JsonNamingPolicy.CamelCase;
+    }
+
+    /// <summary>Removes the separators between words. A leading one stays, because "_id" is not "id".</summary>
+    private static string Joined(string name) => name.Length == 0
+        ? name
+        : name[0] + name[1..].Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal);
 
     /// <returns>A case-insensitive copy of the contract, or the contract itself if it cannot have one.</returns>
     private static JsonTypeInfo IgnoringCase(JsonTypeInfo type)
@@ -128,6 +149,17 @@ internal sealed class MemberNames
         contract => contract.Properties.Where(member => !member.IsExtensionData)
             .ToLookup(member => member.Name, StringComparer.OrdinalIgnoreCase));
 
+    /// <summary>The members with the same words as a name, except those that the JSON has a better match for.</summary>
+    private static IEnumerable<JsonPropertyInfo> WithSameWords(string name, JsonElement json, JsonTypeInfo type)
+    {
+        var members = JoinedMembers.GetValue(
+            type,
+            contract => MembersOf(contract).SelectMany(similar => similar)
+                .ToLookup(member => Joined(member.Name), StringComparer.OrdinalIgnoreCase));
+        return members[Joined(name)].Where(member => !json.EnumerateObject()
+            .Any(other => member.Name.Equals(NameOf(other), StringComparison.OrdinalIgnoreCase)));
+    }
+
     /// <summary>Finds the member that a property of a JSON object belongs to. An exact match always wins.</summary>
     /// <returns>Null if the property is unknown to the type.</returns>
     private static JsonPropertyInfo? MemberOf(string name, JsonElement json, JsonTypeInfo type)
@@ -136,11 +168,12 @@ internal sealed class MemberNames
         foreach (var member in similar)
             if (member.Name == name || type.Options.PropertyNameCaseInsensitive)
                 return member;
+        if (!similar.Any() && MaySeparateWords(type)) similar = WithSameWords(name, json, type);
         var unset = similar.Where(member => IsMapped(member) && !json.TryGetProperty(member.Name, out _)).ToArray();
         return unset.Length <= 1
             ? unset.FirstOrDefault()
             : throw new JsonException(
-                $"'{name}' could be {type.Type.Name}.{unset[0].Name} or {unset[1].Name}, which differ only by case. "
+                $"'{name}' could be {type.Type.Name}.{unset[0].Name} or {unset[1].Name}, which are spelled alike. "
                 + "Give one of them the stored name with [JsonPropertyName].");
     }
 
@@ -187,7 +220,9 @@ internal sealed class MemberNames
     private void VisitMember(JsonProperty property, JsonPropertyInfo member)
     {
         if (!IsMapped(member)) return;
-        if (!member.Options.PropertyNameCaseInsensitive) Correct(property, member.Name);
+        var isFound = member.Options.PropertyNameCaseInsensitive
+            && member.Name.Equals(NameOf(property), StringComparison.OrdinalIgnoreCase);
+        if (!isFound) Correct(property, member.Name);
         if (member.CustomConverter is null) Visit(property.Value, member.PropertyType, member.Options);
         else _hasConverter |= IsContainer(property.Value);
     }
