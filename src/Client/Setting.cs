@@ -36,7 +36,8 @@ internal sealed record Setting(string Path, string Value, int Source)
     /// </summary>
     /// <param name="isPositional">
     /// Whether the position of an entry has a meaning. Then empty entries are kept, and a later array never drops the
-    /// remaining entries of an earlier one.
+    /// remaining entries of an earlier one. An empty string undoes an array too, because an embedded store's lists may
+    /// be empty.
     /// </param>
     /// <returns>The entries, separated by commas; null if there are none.</returns>
     /// <exception cref="InvalidOperationException">One source has both forms, and they differ.</exception>
@@ -49,7 +50,7 @@ internal sealed record Setting(string Path, string Value, int Source)
         {
             if (layer is { Value: null, Entries.Count: 0 }) continue;
             var isString = layer.Entries.Count == 0;
-            if (isString && layer.Value == "" && !wasString) continue;
+            if (isString && layer.Value == "" && !wasString && !isPositional) continue;
             var given = isString ? Numbered(layer.Value!.Split(',')) : layer.Entries;
             var isWhole = Enumerable.Range(0, given.Count).All(index => given.ContainsKey(NameOf(index)));
             if (isWhole && (isString || wasString || !isPositional)) entries.Clear();

@@ -96,6 +96,13 @@ public sealed class ConnectionSettingsTests
         };
     }
 
+    [Theory]
+    [InlineData("Kv:Nodes:0=a:1 Kv:Nodes:1=b:1 > Kv:Nodes=", null)]
+    [InlineData("Kv:Nodes=a:1,b:1 > Kv:Nodes=", null)]
+    [InlineData("Kv:Nodes:0=a:1 Kv:Nodes:1=b:1 > Kv:Nodes= > Kv:Nodes:0=x:1", "x:1")]
+    public void An_empty_value_undoes_a_list_of_an_embedded_store(string sources, string? expected) =>
+        Assert.Equal(expected, Setting.ReadList(Section(sources).GetSection("Nodes"), isPositional: true)?.Value);
+
     [Fact]
     public void A_connection_string_in_code_is_never_mixed_with_the_nodes_of_a_section()
     {
