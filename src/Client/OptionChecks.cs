@@ -18,6 +18,7 @@ internal static class OptionChecks
         return options;
     }
 
+    /// <returns>The options to send. A negative revision cannot be encoded, and becomes 0, which no key has.</returns>
     /// <exception cref="ArgumentException">An option cannot be sent; the message says which.</exception>
     public static WriteOptions Checked(this WriteOptions? options)
     {
@@ -32,7 +33,9 @@ internal static class OptionChecks
             throw new ArgumentException(
                 $"The idempotency key must be 1 to {IdempotencyKeys.MaxLength} printable ASCII characters.",
                 nameof(options));
-        return options;
+        return options.Condition is { Kind: ConditionKind.Revision, Revision: < 0 }
+            ? options with { Condition = Condition.At(0) }
+            : options;
     }
 
     /// <exception cref="ArgumentException">The resume token is malformed, or the options conflict.</exception>

@@ -94,6 +94,23 @@ public abstract partial class CallTests
             () => Client.DeleteAsync("k", WriteOptions.IfRevision(one)));
     }
 
+    [Theory]
+    [InlineData(0), InlineData(-1)]
+    public async Task A_revision_that_no_key_has_fails_the_condition_in_every_kind_of_call(long revision)
+    {
+        var current = await Client.SetAsync("k", 1);
+        var set = new BatchOperation.Set("k", Value.FromJson(2), WriteOptions.IfRevision(revision));
+        var failed = new WriteResult.ConditionFailed(current);
+        await using var lease = await Client.AcquireLockAsync("lock");
+
+        Assert.Equal(failed, await Client.TrySetAsync("k", 2, ifRevision: revision));
+        Assert.Equal(new BatchResult.Written(failed), (await Client.BatchAsync([set]))[0]);
+        Assert.Equal(failed, (await Client.TryTransactAsync(new Transaction().Then(set))).Outcome);
+        await Assert.ThrowsAsync<ConditionFailedException>(() => lease.SetAsync("k", 2, ifRevision: revision));
+        await Assert.ThrowsAsync<ConditionFailedException>(() => Client.SetAsync("absent", 2, ifRevision: revision));
+        Assert.Equal(1, await Client.GetAsync<int>("k"));
+    }
+
     [Fact]
     public async Task Concurrent_updates_lose_none()
     {

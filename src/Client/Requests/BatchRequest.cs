@@ -64,6 +64,7 @@ internal static class BatchRequest
     public static void WriteCondition(Utf8JsonWriter json, Condition condition)
     {
         if (condition.Tag is { } tag) json.WriteString("ifMatch"u8, tag);
+        else if (condition == Condition.At(0)) json.WriteString("ifMatch"u8, "0"u8); // nodes reject the number 0
         else if (condition.Kind == ConditionKind.Revision) json.WriteNumber("ifMatch"u8, condition.Revision);
         else if (condition.Kind == ConditionKind.Absent) json.WriteString("ifNoneMatch"u8, "*"u8);
         else if (condition == Condition.Exists) json.WriteString("ifMatch"u8, "*"u8);
