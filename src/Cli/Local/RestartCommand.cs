@@ -45,10 +45,16 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         var nodes = await cluster.CatchingUp.MembersAsync(cluster.Names, cancellation);
         await CheckAllAsync(cluster, nodes, cancellation);
         var history = Task.CompletedTask;
+        var restarted = new List<Started>();
         for (var i = 0; i < nodes.Count; i++)
         {
-            if (i == nodes.Count - 1) await history;
-            await RestartAsync(cluster, program, nodes[i], [.. nodes.Skip(i + 1)], cancellation);
+            if (i == nodes.Count - 1)
+            {
+                await history;
+                // A node may have failed during that wait.
+                foreach (var earlier in restarted) await WaitInServiceAsync(cluster, earlier, [nodes[i]], cancellation);
+            }
+            restarted.Add(await RestartAsync(cluster, program, nodes[i], [.. nodes.Skip(i + 1)], cancellation));
             if (i == 0) history = Task.Delay(IdHistory, terminal.Time, cancellation);
         }
         ((DeferredErrorWriter)_steady.Out).Check();
@@ -84,7 +90,7 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
     }
 
     /// <exception cref="CliException">The node did not come back: no other one may be stopped.</exception>
-    private async Task RestartAsync(
+    private async Task<Started> RestartAsync(
         LocalCluster cluster, NodeLauncher program, string node, string[] left, CancellationToken cancellation)
     {
         var begin = terminal.Time.GetTimestamp();
@@ -92,13 +98,24 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
         if (end == Stopped.Killed) terminal.Error.WriteLine(Stopping.OfStop(cluster, node, end));
         // A stopped node is started again even if the user has pressed Ctrl-C.
         var started = await cluster.StartAsync(node, program, CancellationToken.None);
+        await WaitInServiceAsync(cluster, started, left, cancellation);
+        Report(started, terminal.Time.GetElapsedTime(begin).TotalSeconds);
+        return started;
+    }
+
+    /// <summary>Waits until a restarted node is ready and has caught up.</summary>
+    /// <param name="left">The nodes that have not been restarted yet.</param>
+    /// <exception cref="CliException">The node has ended, or the wait timed out.</exception>
+    private static async Task WaitInServiceAsync(
+        LocalCluster cluster, Started started, string[] left, CancellationToken cancellation)
+    {
+        var node = started.Node;
         var notReady = await cluster.WaitReadyAsync(started, LocalCluster.StartTimeout, cancellation);
         var problem = notReady is null
             ? await cluster.CatchingUp.WaitAsync(node, cancellation)
             : notReady.Running ? $"{node} is not ready: {NodeMessage.WithoutName(node, notReady.Reason)}"
             : notReady.Reason;
         if (problem is not null) throw Abandoned(left, problem);
-        Report(started, terminal.Time.GetElapsedTime(begin).TotalSeconds);
     }
 
     private static CliException Abandoned(string[] left, string problem)

@@ -247,6 +247,25 @@ public sealed class LocalNodes : IAsyncLifetime
     }
 
     [Fact, Tier(2)]
+    public async Task A_rolling_restart_spares_the_last_node_if_another_ends_during_the_wait_for_ids()
+    {
+        await RunAsync(0, "up", "--detach", "--ports", Text(_port));
+        var before = Pids();
+        var time = new HeldDelay(TimeSpan.FromSeconds(7));
+        var terminal = Terminal(_folder.Path);
+        terminal.Time = time;
+        var restarting = terminal.RunAsync("restart", "--rolling");
+        await Poll.UntilAsync(
+            "B has restarted", () => $"{terminal.Out}".Contains("B restarted", StringComparison.Ordinal));
+        Signal.Send(Pids()[0]!.Value, Signal.Kill);
+        await Poll.UntilAsync("A has ended", () => Pids()[0] is null);
+        time.End();
+        Assert.Equal((3, before[2]), (await restarting, Pids()[2]));
+        Assert.Contains("A ended", $"{terminal.Error}", StringComparison.Ordinal);
+        Assert.Contains("C was not restarted.", $"{terminal.Error}", StringComparison.Ordinal);
+    }
+
+    [Fact, Tier(2)]
     public async Task A_restart_without_rolling_stops_all_nodes_and_starts_them()
     {
         await RunAsync(0, "up", "--detach", "--ports", Text(_port));
@@ -311,4 +330,17 @@ public sealed class LocalNodes : IAsyncLifetime
         terminal.Out.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>The real clock, except that the delay of the given length lasts until the test ends it.</summary>
+    private sealed class HeldDelay(TimeSpan length) : TimeProvider
+    {
+        private ITimer? _held;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            dueTime == length
+                ? _held = base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period)
+                : base.CreateTimer(callback, state, dueTime, period);
+
+        public void End() => _held!.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+    }
 }
