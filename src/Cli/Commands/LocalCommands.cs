@@ -27,7 +27,7 @@ internal static class LocalCommands
         server.SetAction((parsed, cancellation) => Servers(parsed).LiveAsync(cancellation));
         server.Subcommands.Add(Named("start", "Start a node and wait until it is ready.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).StartAsync(name, cancellation)));
-        server.Subcommands.Add(Named("stop", "Stop a node; if it has not stopped after 10 s, kill it.", Required.No,
+        server.Subcommands.Add(Named("stop", "Stop a node; if it has not stopped after 15 s, kill it.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).StopAsync(name, cancellation)));
         server.Subcommands.Add(Named("kill", "Kill a node with SIGKILL, to simulate a crash.", Required.No,
             (parsed, name, cancellation) => Servers(parsed).KillAsync(name, cancellation)));

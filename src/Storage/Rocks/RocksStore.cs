@@ -5,8 +5,8 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The state of a replica in a RocksDB database. src/Storage/FORMAT.md describes the format, and docs/storage.md the
-/// design.
+/// The state of a replica in a RocksDB database. src/Storage/FORMAT.md describes the format, and
+/// docs/internals/storage.md the design.
 /// </summary>
 public sealed class RocksStore : IAcceptorStore
 {
