@@ -131,6 +131,8 @@ internal static class StoreErrors
             $"The node may not open more files in {folder}: raise its limit (ulimit -n, or LimitNOFILE of systemd) and"
             + " start it again.",
             e),
+        var text when Has(text, "lock hold by current process") => new(
+            $"This process still holds a store that was moved or replaced in {folder}: restart the process.", e),
         var text when Has(text, "No such file") => Missing(folder, text, e, isOpen),
         var text when text.StartsWith("Corruption", StringComparison.Ordinal) => Damaged(folder, text, e),
         _ when IsDenied(e) => NotWritable(folder, e),

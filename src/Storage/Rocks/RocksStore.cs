@@ -73,7 +73,7 @@ public sealed class RocksStore : IAcceptorStore
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);
         _reserve = new(options, Measure, ballast);
-        _reclaimer = new(_database, _reserve, options);
+        _reclaimer = new(_database, _reserve, options, _files.ThrowIfMoved);
     }
 
     public StoreIdentity Identity { get; }
@@ -341,6 +341,7 @@ public sealed class RocksStore : IAcceptorStore
     public StoreScrub BeginScrub()
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
+        _files.ThrowIfMoved(); // never flush into a folder that has replaced this store's
         _leftAtScrub = _reserve.Left;
         return new(_folder.Path, _database, _options, Identity.Boot, _damage.Recorded);
     }

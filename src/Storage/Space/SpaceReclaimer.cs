@@ -31,6 +31,7 @@ internal sealed class SpaceReclaimer : IDisposable
     private readonly RocksDatabase _database;
     private readonly DiskReserve _reserve;
     private readonly StoreOptions _options;
+    private readonly Action _throwIfMoved;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly Lock _lock = new();
@@ -49,11 +50,13 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool _mayHaveOldFiles;
     private bool _isDisposed;
 
-    public SpaceReclaimer(RocksDatabase database, DiskReserve reserve, StoreOptions options)
+    /// <param name="throwIfMoved">Called before a flush or compaction, which must not write to another folder.</param>
+    public SpaceReclaimer(RocksDatabase database, DiskReserve reserve, StoreOptions options, Action throwIfMoved)
     {
         _database = database;
         _reserve = reserve;
         _options = options;
+        _throwIfMoved = throwIfMoved;
         _time = options.Time;
         _live = database.LiveBytes;
         _mayHaveOldFiles = _live > Slack;
@@ -110,6 +113,8 @@ internal sealed class SpaceReclaimer : IDisposable
             if (_isDisposed || !_running.IsCompleted) return;
             try
             {
+                _throwIfMoved();
+
                 // While values are refused, no commit fills the memtables, so their log would never be deleted.
                 if (_reserve.IsOnlyOverQuota && _database.MemoryBytes > SmallestGain) _database.Flush(waits: false);
                 if (_database.HasSnapshots || IsPausing()) return;
@@ -121,7 +126,7 @@ internal sealed class SpaceReclaimer : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The disk cannot be measured. If it cannot be written either, the next commit reports it.
+                // The folder is gone, or the disk cannot be measured. The next commit reports it if it cannot write.
                 _failedAt = _time.GetTimestamp();
             }
         }

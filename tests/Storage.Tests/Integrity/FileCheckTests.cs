@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Storage.Tests;
@@ -151,6 +152,47 @@ public sealed class FileCheckTests : IDisposable
         AssertWhole(copy, 1);
         using var original = _folder.Copy();
         AssertWhole(original, 2);
+    }
+
+    /// <summary>Both jobs begin with a flush, and can be due before the store has noticed the exchange.</summary>
+    [UnixTheory, InlineData(false), InlineData(true)]
+    public void No_scrub_or_compaction_begins_in_a_copy_that_took_the_place_of_the_folder(bool isScrub)
+    {
+        var time = new FakeTimeProvider();
+        var nearlyFull = new StoreOptions { Time = time, ReserveBytes = 2 * DiskSpace.Of(_folder.Path).FreeBytes };
+        using var parked = new TempFolder();
+        using var store = RocksStore.Open(_folder.Path, Samples.A, nearlyFull);
+        store.PutAll(Samples.Keys(Keys), 1, "only in the log");
+        Assert.True(store.IsShortOfSpace);
+        using var copy = _folder.Copy();
+        Directory.Move(_folder.Path, parked["original"]);
+        Directory.Move(copy.Path, _folder.Path);
+        var refusal = isScrub ? Record.Exception(() => store.BeginScrub().Dispose()) : null;
+        if (!isScrub) time.Advance(TimeSpan.FromSeconds(2));
+        store.Dispose();
+
+        Directory.Move(_folder.Path, copy.Path);
+        Directory.Move(parked["original"], _folder.Path);
+        using var original = _folder.Copy();
+        Assert.Multiple(() => AssertWhole(copy, 1), () => AssertWhole(original, 1));
+        if (isScrub) Assert.Contains("was moved away", refusal?.Message);
+    }
+
+    [UnixFact]
+    public void A_process_that_still_holds_a_replaced_store_asks_for_its_own_restart()
+    {
+        using (var store = Open(_folder))
+        {
+            store.PutAll(Samples.Keys(Keys), 1, "value");
+            using var copy = _folder.Copy();
+            Directory.Move(_folder.Database, _folder["away"]);
+            Directory.Move(copy.Database, _folder.Database);
+        }
+        var refusal = Assert.Throws<StoreException>(() => Open(_folder));
+        Assert.Contains("restart the process", refusal.Message);
+        Assert.False(refusal.IsDamage);
+        using var restarted = _folder.Copy();
+        AssertWhole(restarted, 1);
     }
 
     [UnixFact]

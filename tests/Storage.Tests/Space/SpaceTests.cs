@@ -144,7 +144,7 @@ public sealed class SpaceTests : IDisposable
             measured++;
             throw new IOException("The device is gone.");
         });
-        using var reclaimer = new SpaceReclaimer(database, reserve, Options with { Time = time });
+        using var reclaimer = new SpaceReclaimer(database, reserve, Options with { Time = time }, () => { });
         time.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(1, measured);
     }
