@@ -2,7 +2,8 @@ namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
 /// Passes CSV on to its parser, and skips a row that is too long to keep in memory. The parser's own limit would end
-/// the import, because it cannot find the next row. Only asynchronous reads are supported.
+/// the import, because it cannot find the next row. It also drops a byte order mark before a row, which is left when a
+/// header is put in front of a file. Only asynchronous reads are supported.
 /// </summary>
 /// <param name="text">The CSV text, positioned at its header, with one character for each byte.</param>
 internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxBytes) : TextReader
@@ -26,18 +27,37 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     /// <summary>The number of complete lines read from the file so far.</summary>
     public long Lines { get; private set; } = layout.LinesAbove;
 
+    private bool MayBeAtMark => _rowBytes == 0 && _buffer[_begin] == TextDecoder.Mark[0];
+
     /// <exception cref="LongRowException">
     /// The current row is too long, and its rest was skipped. The next read starts at the next row.
     /// </exception>
     public override async ValueTask<int> ReadAsync(Memory<char> buffer, CancellationToken cancellationToken = default)
     {
         if (_rowBytes > maxBytes) throw await SkipRowAsync(cancellationToken);
+        while (await IsAtMarkAsync(cancellationToken)) _begin += TextDecoder.Mark.Length;
         if (!await HasMoreAsync(cancellationToken)) return 0;
         var first = _begin;
         var end = Math.Min(_end, first + buffer.Length);
-        while (_begin < end && _rowBytes <= maxBytes) Advance();
+        while (_begin < end && _rowBytes <= maxBytes && (_begin == first || !MayBeAtMark)) Advance();
         _buffer.AsMemory(first.._begin).CopyTo(buffer);
         return _begin - first;
+    }
+
+    /// <summary>Whether a row is about to begin with a byte order mark, which may arrive in pieces.</summary>
+    private async ValueTask<bool> IsAtMarkAsync(CancellationToken cancellation)
+    {
+        if (!await HasMoreAsync(cancellation) || !MayBeAtMark) return false;
+        while (_end - _begin < TextDecoder.Mark.Length)
+        {
+            _buffer.AsSpan(_begin.._end).CopyTo(_buffer);
+            _end -= _begin;
+            _begin = 0;
+            var read = await text.ReadAsync(_buffer.AsMemory(_end), cancellation);
+            if (read == 0) return false;
+            _end += read;
+        }
+        return _buffer.AsSpan(_begin).StartsWith(TextDecoder.Mark);
     }
 
     private async ValueTask<LongRowException> SkipRowAsync(CancellationToken cancellation)

@@ -23,7 +23,7 @@ internal abstract partial record BulkFormat
     /// </summary>
     private static readonly string[] EntryMembers = ["key", "Key", "keys", "kvs", "header", "value", "base64"];
 
-    public abstract IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes);
+    public abstract IEntryReader Open(Stream text, TextDecoder decoder, ImportNotes notes);
 
     /// <summary>Detects the format of a file from its beginning.</summary>
     /// <param name="head">The first bytes, without a byte order mark.</param>
@@ -88,7 +88,8 @@ internal abstract partial record BulkFormat
                 separator = declared.Groups[1].Value[0];
             else if (EnvEntries.IsAssignment(line) && others.Count == 0 && separator is null) return new Env();
             else if (JsonEntry().IsMatch(line) && assignments == 0) return new Json();
-            else if (CsvLayout.Of(line, index, separator) is { } layout) return new Csv(layout, others.Count);
+            else if (CsvLayout.Of(line, index, separator) is { } layout)
+                return new Csv(layout, others.Count, lines[..index].Count(above => HasFields(above, layout)));
             else if (EnvEntries.IsAssignment(line)) assignments++;
             else others.Add(line);
         }
@@ -108,6 +109,10 @@ internal abstract partial record BulkFormat
             _ => $"not in a known format. {Formats}",
         });
     }
+
+    /// <summary>Whether a line above the header could be a row, as in a file that was sorted with its header.</summary>
+    private static bool HasFields(string line, CsvLayout layout) => !EnvEntries.IsBlankOrComment(line)
+        && line.Split(layout.Separator).Count(cell => cell.Trim(' ', '\t', '"') != "") > 1;
 
     /// <summary>
     /// Judges by the lines that are not indented, because the others may be any text inside a value, even A=1.
@@ -146,37 +151,42 @@ internal abstract partial record BulkFormat
 
     private sealed record Json : BulkFormat
     {
-        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes) =>
+        public override IEntryReader Open(Stream text, TextDecoder decoder, ImportNotes notes) =>
             new DumpEntries(new(text), notes);
     }
 
     private sealed record Properties : BulkFormat
     {
-        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        public override IEntryReader Open(Stream text, TextDecoder decoder, ImportNotes notes)
         {
-            notes.WriteLine("Reading it as a .properties file.");
+            notes.Inform("Reading it as a .properties file.");
             return new PropertiesEntries(text, decoder);
         }
     }
 
     private sealed record Env : BulkFormat
     {
-        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        public override IEntryReader Open(Stream text, TextDecoder decoder, ImportNotes notes)
         {
-            notes.WriteLine("Reading it as a .env file.");
+            notes.Inform("Reading it as a .env file.");
             return new EnvEntries(text, decoder);
         }
     }
 
     /// <param name="Titles">The number of lines of unrecognized text, such as titles, above the header.</param>
-    private sealed record Csv(CsvLayout Layout, int Titles) : BulkFormat
+    /// <param name="RowsAbove">The number of lines above the header that could be rows.</param>
+    private sealed record Csv(CsvLayout Layout, int Titles, int RowsAbove) : BulkFormat
     {
-        public override IEntryReader Open(Stream text, TextDecoder decoder, TextWriter notes)
+        public override IEntryReader Open(Stream text, TextDecoder decoder, ImportNotes notes)
         {
-            notes.WriteLine(
+            notes.Inform(
                 $"Reading it as CSV, separated by {Layout.SeparatorName}"
                 + (Layout.IsPadded ? ", without the spaces around fields" : "")
                 + (Titles > 0 ? $", from the header in line {Layout.LinesAbove + 1:N0} on." : "."));
+            if (RowsAbove > 0)
+                notes.Warn(
+                    $"The header has {Print.Count(RowsAbove, "line")} with fields above it. Lines above the header "
+                    + "are not imported; if they are rows, move the header to the top.");
             return new CsvEntries(text, Layout, decoder, notes);
         }
     }

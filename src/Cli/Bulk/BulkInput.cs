@@ -21,7 +21,7 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
     /// <param name="notes">Receives messages for the user about how the file is interpreted.</param>
     /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
     public static Task<BulkInput> OpenAsync(
-        Stream stream, string? name, TextWriter notes, CancellationToken cancellation) =>
+        Stream stream, string? name, ImportNotes notes, CancellationToken cancellation) =>
         DecodeAsync(stream, name, [], notes, cancellation);
 
     public ValueTask DisposeAsync()
@@ -32,7 +32,7 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
 
     /// <param name="decoders">The shell commands that would turn the file into this stream, for advice.</param>
     private static async Task<BulkInput> DecodeAsync(
-        Stream stream, string? name, string[] decoders, TextWriter notes, CancellationToken cancellation)
+        Stream stream, string? name, string[] decoders, ImportNotes notes, CancellationToken cancellation)
     {
         var pipe = PipeReader.Create(stream);
         var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
@@ -63,7 +63,8 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
     /// arrives.
     /// </summary>
     private static async Task<BulkInput> OpenTextAsync(
-        PipeReader pipe, bool isUtf8, string? name, string[] decoders, TextWriter notes, CancellationToken cancellation)
+        PipeReader pipe, bool isUtf8, string? name, string[] decoders, ImportNotes notes,
+        CancellationToken cancellation)
     {
         while (true)
         {

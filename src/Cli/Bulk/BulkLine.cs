@@ -95,13 +95,20 @@ internal static class BulkLine
             if (entry.ContentType is { } type) content = content.As(type);
             return new(KeyArgument.Parse(key).Text, content.ToValue(), ExpiryOf(entry.ExpiresAt))
             {
-                Warnings = [.. entry.Warnings.OfType<string>()],
+                Warnings = [.. entry.Warnings.Append(WarningOfKey(key)).OfType<string>()],
             };
         }
         catch (CliException e)
         {
             throw new FormatException(e.Message);
         }
+    }
+
+    /// <summary>Warns about a key that differs from how it looks, as text copied from a web page often does.</summary>
+    private static string? WarningOfKey(string key)
+    {
+        if (key != key.Trim()) return "White space around a key is a part of it";
+        return Print.Name(key) == key ? null : "The key contains an invisible character or an unusual space";
     }
 
     /// <summary>Warns about a JSON string that may be meant as text, or as the JSON that it contains.</summary>

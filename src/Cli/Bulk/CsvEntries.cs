@@ -16,7 +16,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private readonly StreamReader _text;
     private readonly CsvLayout _layout;
     private readonly TextDecoder _decoder;
-    private readonly TextWriter _notes;
+    private readonly ImportNotes _notes;
     private readonly BoundedRows _rows;
     private CsvReader _parser;
 
@@ -39,7 +39,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private (long First, long Next, long Last) _swallowed = (0, 1, 0);
 
     public CsvEntries(
-        Stream stream, CsvLayout layout, TextDecoder decoder, TextWriter notes, int longest = ByteLines.MaxBytes)
+        Stream stream, CsvLayout layout, TextDecoder decoder, ImportNotes notes, int longest = ByteLines.MaxBytes)
     {
         (_text, _layout, _decoder, _notes) = (TextDecoder.Open(stream), layout, decoder, notes);
         _rows = new(_text, layout, longest);
@@ -115,7 +115,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
             ? TableDecoration.IsRuleOrFooter(only)
             : TableDecoration.IsRule(key, value, _layout.Separator, _followsHeader);
         if (isDecoration && !_hasDecoration)
-            _notes.WriteLine($"The rules and the row count of the table are skipped, beginning with line {line:N0}.");
+            _notes.Warn($"The rules and the row count of the table are skipped, beginning with line {line:N0}.");
         _followsHeader = false;
         _hasDecoration |= isDecoration;
         return isDecoration;
@@ -125,12 +125,33 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private string? WarningOfLayout(string key, string value)
     {
         if (TableDecoration.IsLine(key)) return "The row looks like a rule of the table, but is stored";
-        if (_layout.Separator == '|' && (IsMarkup(key) || IsMarkup(value)))
-            return "Markdown's backticks and asterisks are stored as part of the key or value";
-        return key != key.Trim() ? "White space around a key is a part of it" : null;
+        return _layout.Separator == '|' && (IsMarkup(key) || IsMarkup(value))
+            ? "Markdown's backticks and asterisks are stored as part of the key or value"
+            : null;
 
         static bool IsMarkup(string cell) => cell is ['`', _, .., '`'] or ['*', '*', not '*', .., '*', '*'];
     }
+
+    /// <summary>Warns about a row whose text may be lost, or stored in the wrong place.</summary>
+    private string? WarningOfRow(string[] row, string[] header)
+    {
+        if (row.Any(HasRowsInside)) return "A quoted field includes lines that look like rows";
+        if (HasCell("key") && HasCell("value"))
+            return "The row looks like another header, but is stored, and the first header still applies";
+        // Leading columns without a name hold row numbers, as pandas and R write them.
+        var columns = header.Zip(row, (name, cell) => (Name: name, Cell: cell)).SkipWhile(column => column.Name == "");
+        return columns.Any(column => column.Name == "" && !IsEmpty(column.Cell))
+            ? "Text in a column without a name is not imported"
+            : null;
+
+        bool HasCell(string name) => row.Any(cell => Name(cell).Equals(name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Whether a field may be the result of two stray quotes, which join the rows between them.</summary>
+    private bool HasRowsInside(string cell) => cell.AsSpan().ContainsAny('\r', '\n')
+        && cell[^1] is not ('\r' or '\n')
+        && cell[cell.AsSpan().IndexOfAny('\r', '\n')..].Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
+            .All(line => line.Contains(_layout.Separator));
 
     private long LastLineOf(RawEntry row) => row.Line + _parser.RawRecord.TrimEnd("\r\n"u8) switch
     {
@@ -171,7 +192,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                 .SelectMany(name => places[name]),
         ];
         if (others.Count > 0)
-            _notes.WriteLine($"These columns are not imported: '{TextDecoder.Show(string.Join("', '", others))}'.");
+            _notes.Warn($"These columns are not imported: '{TextDecoder.Show(string.Join("', '", others))}'.");
     }
 
     private RawEntry Fill(RawEntry entry, string[] row, string[] header)
@@ -182,6 +203,8 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                 throw new FormatException(
                     "a quoted field is not closed, or has text after its quote (the row ends in line "
                     + $"{LastLineOf(entry):N0}); double the quotes inside a field");
+            if (_layout.Separator == '|' && header[0] == "" && !IsEmpty(row[0]) && row.Length < header.Length)
+                throw new FormatException("the row does not begin with '|', although the header does");
             entry = entry with { Key = Cell(0) };
             if (row.Select(Name).SequenceEqual(header)) throw new FormatException("the row repeats the header");
             // Text after the bar that closes a row is a comment, unless that bar was escaped and belongs to a cell.
@@ -192,7 +215,9 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                     $"the row has more fields than the header: quote a field that contains {_layout.SeparatorName}");
             if (entry.Key is not { } key || Cell(1) is not { } value)
                 throw new FormatException("the row ends before its key or value");
-            var warning = hasComment ? "Text after the last column is not imported" : WarningOfLayout(key, value);
+            var warning = hasComment
+                ? "Text after the last column is not imported"
+                : WarningOfRow(row, header) ?? WarningOfLayout(key, value);
             var expiry = Optional(3) is null && _ignoredExpiries.Any(at => at < row.Length && !IsEmpty(row[at]))
                 ? "Only a column expiresAt sets an expiry, so the key does not expire"
                 : null;
@@ -212,7 +237,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
 /// <param name="LinesAbove">The lines before the header, such as a title.</param>
 /// <param name="IsPadded">
-/// Whether the header has spaces beside its separators. If so, the fields of all rows are trimmed.
+/// Whether the header has spaces or tabs beside its separators. If so, the fields of all rows are trimmed.
 /// </param>
 internal sealed record CsvLayout(char Separator, int LinesAbove, bool IsPadded)
 {
@@ -226,7 +251,7 @@ internal sealed record CsvLayout(char Separator, int LinesAbove, bool IsPadded)
         {
             var cells = line.Split(separator);
             if (Find("key") is { } key && Find("value") is { } value)
-                return new(separator, linesAbove, key.Trim(' ') != key || value.Trim(' ') != value);
+                return new(separator, linesAbove, key.Trim(' ', '\t') != key || value.Trim(' ', '\t') != value);
 
             string? Find(string name) => cells.FirstOrDefault(
                 cell => cell.Trim(' ', '\t', '"').Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -5,7 +5,7 @@ namespace OrleansKv.Cli.Bulk;
 /// entry without flags looks like one of ours, and an empty etcd value like one omitted by --keys-only. Lines are read
 /// ahead only as far as they have arrived, because the input may be slow.
 /// </summary>
-internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntryReader
+internal sealed class DumpEntries(JsonEntries entries, ImportNotes notes) : IEntryReader
 {
     /// <summary>Bounds the memory for entries whose origin is still unknown.</summary>
     private const int AheadBytes = 4 * 1024 * 1024;
@@ -40,7 +40,7 @@ internal sealed class DumpEntries(JsonEntries entries, TextWriter notes) : IEntr
     {
         _group.Origin = origin;
         if (origin == DumpOrigin.Consul && _group.LastPassed is { } passed)
-            notes.WriteLine(
+            notes.Warn(
                 $"Line {line} is from Consul, but the entries up to line {passed} have no \"flags\" and were not "
                 + "decoded from base64. If they are from Consul too, add \"flags\": 0 and import them again.");
     }

@@ -59,6 +59,8 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     private static string? VariablesIn(string written) =>
         Variable().IsMatch(written) ? "Variables such as ${NAME} are not expanded" : null;
 
+    private static bool IsPemEnd(string line) => line.StartsWith("-----END ", StringComparison.Ordinal);
+
     private static TextEntry Plain(string rest, string? warning = null)
     {
         var parts = Comment().Split(rest, 2);
@@ -85,7 +87,8 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     {
         var (lines, depth) = (new List<string> { first }, 0);
         int end;
-        while ((end = CloseBrackets(lines[^1], ref depth)) < 0 && await NextOfValueAsync(cancellation) is { } next)
+        while ((end = CloseBrackets(lines[^1], ref depth)) < 0
+            && await NextOfValueAsync(line => IsAssignment(line) && line[0] > ' ', cancellation) is { } next)
             lines.Add(next);
         if (end >= 0 && IsBlankOrComment(lines[^1][end..]) && lines[^1][end..] is not ['#', ..]
             && string.Join('\n', lines[..^1].Append(lines[^1][..end])) is var json && IsJson(json))
@@ -98,8 +101,15 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     private async ValueTask<TextEntry> PemAsync(string first, CancellationToken cancellation)
     {
         var lines = new List<string> { first };
-        while (await NextOfValueAsync(cancellation, isPem: true) is { } next) lines.Add(next);
-        var last = lines.FindLastIndex(line => line.StartsWith("-----END ", StringComparison.Ordinal));
+        // Inside a block, a line such as YQ== is base64. Between blocks, it is the next setting.
+        var isInBlock = true;
+        while (await NextOfValueAsync(isInBlock ? LooksLikeSetting : IsAssignment, cancellation) is { } next)
+        {
+            lines.Add(next);
+            if (PemBegin().IsMatch(next)) isInBlock = true;
+            else if (IsPemEnd(next)) isInBlock = false;
+        }
+        var last = lines.FindLastIndex(IsPemEnd);
         if (last < 0 && !lines.Skip(1).All(IsBlankOrComment))
             throw Rejected($"the value continues to line {_lines.Number:N0}, and has no line -----END", lines);
         var count = Math.Max(last + 1, 1);
@@ -108,10 +118,10 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     }
 
     /// <returns>The next line of a value without quotes; null if the file ends or another setting begins.</returns>
-    private async ValueTask<string?> NextOfValueAsync(CancellationToken cancellation, bool isPem = false)
+    private async ValueTask<string?> NextOfValueAsync(Func<string, bool> isSetting, CancellationToken cancellation)
     {
         var line = await _lines.ContinueAsync(cancellation);
-        if (line is null || !(isPem ? LooksLikeSetting(line) : IsAssignment(line) && line[0] > ' ')) return line;
+        if (line is null || !isSetting(line)) return line;
         _lines.Unread([line]);
         return null;
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Bulk;
 /// Records the rejected lines of an import in FILE.kv-failed, one JSON object each, or on standard error if there is no
 /// file.
 /// </summary>
-internal sealed class FailedLines(string? file, TextWriter error)
+internal sealed class FailedLines(string? file, TextWriter error, bool json)
 {
     // The file is for people: quotes are not escaped as \u0022.
     private static readonly BulkJson Readable = new(new JsonSerializerOptions(BulkJson.Default.Options)
@@ -62,7 +62,8 @@ internal sealed class FailedLines(string? file, TextWriter error)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            error.WriteLine($"'{Path}' cannot be written ({e.Message.TrimEnd('.')}): rejected lines are shown here.");
+            new ImportNotes(error, json).Warn(
+                $"'{Path}' cannot be written ({e.Message.TrimEnd('.')}): rejected lines are shown here.");
             Path = null;
         }
     }

@@ -10,8 +10,9 @@ internal sealed class Import(
     Terminal terminal, StoreClient client, ServerChoice servers, string? file, ImportOptions options)
 {
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
-    private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error);
-    private readonly ImportWarnings _warnings = new(terminal, showsAll: options.IsDryRun, options.Json);
+    private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error, options.Json);
+    private readonly ImportNotes _notes = new(terminal.Error, options.Json);
+    private readonly ImportWarnings _warnings = new(new(terminal.Error, options.Json), showsAll: options.IsDryRun);
     private readonly StoreClock _clock = new(client, servers, terminal.Time)
     {
         WithoutCluster = options.IsDryRun ? warning => Print.Warning(terminal, warning, options.Json) : null,
@@ -59,7 +60,7 @@ internal sealed class Import(
     {
         try
         {
-            return await BulkInput.OpenAsync(stream, file, terminal.Error, cancellation);
+            return await BulkInput.OpenAsync(stream, file, _notes, cancellation);
         }
         catch (Exception e) when (IsUnreadable(e))
         {
@@ -194,7 +195,7 @@ internal sealed class Import(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             _isSaving = false;
-            terminal.Error.WriteLine(
+            _notes.Warn(
                 $"The progress cannot be saved ({e.Message.TrimEnd('.')}): after an interruption, lines that were "
                 + "stored are imported again.");
         }

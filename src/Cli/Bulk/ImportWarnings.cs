@@ -1,7 +1,7 @@
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>Prints the warnings of an import, up to a limit for each kind unless all are requested.</summary>
-internal sealed class ImportWarnings(Terminal terminal, bool showsAll, bool json)
+internal sealed class ImportWarnings(ImportNotes notes, bool showsAll)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";
 
@@ -26,18 +26,12 @@ internal sealed class ImportWarnings(Terminal terminal, bool showsAll, bool json
     {
         lock (_gate)
             if (showsAll || (_counts[warning] = _counts.GetValueOrDefault(warning) + 1) <= Shown)
-                Show($"{warning}: '{key}'.");
+                notes.Warn($"{warning}: '{key}'.");
     }
 
     public void ReportRest()
     {
         foreach (var (warning, count) in _counts.Where(kind => kind.Value > Shown))
-            Show($"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
-    }
-
-    private void Show(string text)
-    {
-        if (json) Print.Warning(terminal, text, json);
-        else terminal.Error.WriteLine(Print.Visible(text));
+            notes.Warn($"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
     }
 }

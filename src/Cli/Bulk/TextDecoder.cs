@@ -11,8 +11,11 @@ namespace OrleansKv.Cli.Bulk;
 /// <param name="isUtf8">
 /// Whether the text is known to be UTF-8, because it has a byte order mark or was converted from UTF-16.
 /// </param>
-internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
+internal sealed class TextDecoder(bool isUtf8, ImportNotes notes)
 {
+    /// <summary>The byte order mark of UTF-8, with one character for each byte.</summary>
+    public const string Mark = "\u00EF\u00BB\u00BF";
+
     private static readonly Encoding Windows1252 = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
 
     private bool? _isUtf8 = isUtf8 ? true : null;
@@ -22,7 +25,7 @@ internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
 
     /// <summary>Removes a leading byte order mark. Concatenated files can have one on any line.</summary>
     public static string WithoutMark(string raw) =>
-        raw.StartsWith("\u00EF\u00BB\u00BF", StringComparison.Ordinal) ? raw[3..] : raw;
+        raw.StartsWith(Mark, StringComparison.Ordinal) ? raw[Mark.Length..] : raw;
 
     /// <summary>Decodes text for a message, without affecting the detection of the file's encoding.</summary>
     public static string Show(string raw)
@@ -38,7 +41,7 @@ internal sealed class TextDecoder(bool isUtf8, TextWriter notes)
         var bytes = Encoding.Latin1.GetBytes(raw);
         var isValid = Utf8.IsValid(bytes);
         if (_isUtf8 is null && !isValid)
-            notes.WriteLine(
+            notes.Warn(
                 $"Line {line:N0} is not UTF-8, so the file is read as Windows-1252. If it has another encoding, "
                 + "convert it with iconv and import it again.");
         if ((_isUtf8 ??= isValid) == isValid) return (isValid ? Encoding.UTF8 : Windows1252).GetString(bytes);

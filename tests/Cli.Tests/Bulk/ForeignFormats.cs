@@ -211,6 +211,17 @@ public class ForeignFormats
         static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
     }
 
+    [Theory]
+    [InlineData(1), InlineData(2), InlineData(3), InlineData(11)]
+    public async Task A_byte_order_mark_before_a_row_may_arrive_in_pieces(int piece)
+    {
+        var rows = Enumerable.Range(0, 20).ToArray();
+        var text = $"key,value\n{string.Concat(rows.Select(row => $"\uFEFF\"a\",{row}\n\uFF21,{row}\n"))}";
+        Assert.Equal(
+            rows.SelectMany(row => new[] { $"a={row}", $"\uFF21={row}" }),
+            await ReadAsync(Encoding.UTF8.GetBytes(text), piece: piece));
+    }
+
     [Fact]
     public async Task A_dump_of_etcd_may_be_longer_than_any_entry()
     {
@@ -226,8 +237,8 @@ public class ForeignFormats
     private static async Task<List<string>> ReadAsync(
         byte[] bytes, TextWriter? notes = null, int piece = int.MaxValue, string? name = null)
     {
-        await using var input =
-            await BulkInput.OpenAsync(new Trickle(bytes, piece), name, notes ?? TextWriter.Null, default);
+        await using var input = await BulkInput.OpenAsync(
+            new Trickle(bytes, piece), name, new(notes ?? TextWriter.Null, json: false), default);
         var found = new List<string>();
         while (await input.Entries.NextAsync(default) is { } raw)
         {

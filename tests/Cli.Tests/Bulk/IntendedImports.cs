@@ -117,6 +117,61 @@ public sealed class IntendedImports : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("key,value\n\uFEFFa,1\nb,2\n", "a=1 b=2")]
+    [InlineData("key,value\n\uFEFF\"a,b\",1\n\uFEFF\"c\",2\n", "a,b=1 c=2")]
+    [InlineData("value,key\r\n\uFEFF1,a\r\n\uFEFF\r\n\uFEFF", "a=1")]
+    [InlineData("key,value\na,\uFEFF1\nb,\"x\n\uFEFFy\"\nü,\uFF21", "a=\uFEFF1 b=x\n\uFEFFy ü=\uFF21")]
+    public async Task The_byte_order_mark_of_an_appended_file_is_not_a_part_of_its_first_row(string text, string stored)
+    {
+        await ImportAsync(0, text);
+        Assert.Equal(stored, Stored);
+    }
+
+    [Theory]
+    [InlineData("| key | value |\n|-|-|\na | 1 |\n| b | 2 |\n", 1, "b=2", "does not begin with '|'")]
+    [InlineData("key,\tvalue\na,\t1\n", 0, "a=1", "without the spaces around fields")]
+    [InlineData("key,value,\na,1,5\n", 0, "a=1", "column without a name is not imported: 'a'")]
+    [InlineData("a,1\nb,2\nkey,value\nz,3\n", 0, "z=3", "The header has 2 lines with fields above it")]
+    [InlineData("key,value\nValue,Key\n", 0, "Value=Key", "looks like another header")]
+    [InlineData("key,value\na,\"\nb,2\nc,\"\n", 0, "a=\nb,2\nc,", "lines that look like rows: 'a'")]
+    [InlineData("key;value;note\r\na;1;\"x\r\nb;2;5\"\r\n", 0, "a=1", "lines that look like rows: 'a'")]
+    [InlineData("\u00A0A=1\n", 0, "\u00A0A=1", "White space around a key")]
+    [InlineData("export\u00A0A=1\n", 0, "export\u00A0A=1", "invisible character")]
+    [InlineData("key,value\na\u200B,1\n", 0, "a\u200B=1", "invisible character")]
+    public async Task A_row_is_not_dropped_or_changed_silently(string text, int code, string stored, string said)
+    {
+        Assert.Contains(said, await ImportAsync(code, text));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Theory]
+    [InlineData(",key,value\n0,a b,1\n"), InlineData("key,value,\na,1,\n"), InlineData("Title,,\nkey,value\na,1\n")]
+    [InlineData("key,value\na,\"{\n \"\"x\"\": 1,\n \"\"y\"\": 2\n}\"\n"), InlineData("key,value\na,\"1,2\n\"\n")]
+    public async Task An_ordinary_table_gets_no_warning(string text) =>
+        Assert.Equal(["Imported 1 of 1 line."], (await ImportAsync(0, text)).TrimEnd().Split('\n')[1..]);
+
+    [Fact]
+    public async Task A_PEM_block_does_not_swallow_the_setting_after_it()
+    {
+        const string Pem = "-----BEGIN X-----\nYQ==\n-----END X-----";
+        Assert.Contains("not NAME=value", await ImportAsync(1, $"CERT={Pem}\n{Pem}\n\nKEY=\n{Pem}\n"));
+        Assert.Equal($"{Pem}\n{Pem}", Encoding.UTF8.GetString(_cluster.Entries["CERT"].Bytes));
+    }
+
+    [Theory]
+    [InlineData("key,value,note\na,1,x\n", "These columns are not imported")]
+    [InlineData("a,1\nkey,value\nb,2\n", "The header has 1 line")]
+    [InlineData("key|value\n---|---\na|1\n", "The rules and the row count")]
+    [InlineData("A=\u00FC\n", "Line 1 is not UTF-8")]
+    [InlineData("{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":\"YQ==\",\"flags\":0}", "Line 2 is from Consul")]
+    public async Task With_json_a_warning_about_the_file_is_an_object(string text, string warning)
+    {
+        var file = _cluster.PathOf("input");
+        await File.WriteAllBytesAsync(file, Encoding.Latin1.GetBytes(text));
+        Assert.Contains($"{{\"warning\":\"{warning}", $"{(await _cluster.RunAsync("import", file, "--json")).Error}");
+    }
+
+    [Theory]
     [InlineData(""), InlineData("&from=a"), InlineData("&to=z&reverse=true")]
     public async Task A_listing_is_imported_as_the_node_returns_it(string range)
     {

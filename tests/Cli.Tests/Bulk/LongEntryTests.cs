@@ -31,9 +31,9 @@ public class LongEntryTests
                 text += $"{lineEnd}k;{(isPadded ? " " : "")}"
                     + (isQuoted ? $"\"{value.Replace("\"", "\"\"")}\"" : value);
             }
+            var notes = new ImportNotes(TextWriter.Null, json: false);
             using var reader = new CsvEntries(
-                new Pieces(text, random.Next(1, 2000)), new(';', 1, isPadded), new(true, TextWriter.Null),
-                TextWriter.Null, Longest);
+                new Pieces(text, random.Next(1, 2000)), new(';', 1, isPadded), new(true, notes), notes, Longest);
             Assert.Equal(expected, await ReadAsync(reader));
         }
     }

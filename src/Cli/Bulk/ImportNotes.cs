@@ -1,0 +1,14 @@
+namespace OrleansKv.Cli.Bulk;
+
+/// <summary>Reports on standard error how an import reads its file.</summary>
+internal sealed class ImportNotes(TextWriter error, bool json)
+{
+    public void Inform(string text) => error.WriteLine(text);
+
+    /// <summary>Reports something that is omitted or may be misread. With --json, it is an object.</summary>
+    public void Warn(string text)
+    {
+        if (json) Print.Json(error, writer => writer.WriteString("warning", text));
+        else error.WriteLine(Print.Visible(text));
+    }
+}
