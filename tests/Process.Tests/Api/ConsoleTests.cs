@@ -215,6 +215,63 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task A_late_response_to_a_change_does_not_discard_the_edit_of_another_key()
+    {
+        await kv.OkAsync("mset late-a old late-b other");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
+        await page.SeesAsync("[role=treeitem]", "late-a");
+        await page.RunAsync("""
+            const send = fetch;
+            window.fetch = async (path, options) => {
+              const response = await send(path, options);
+              if (options.method === 'GET') return response;
+              const body = await response.arrayBuffer();
+              await new Promise(resolve => { window.respond = resolve; });
+              return new Response(body.byteLength > 0 ? body : null, response);
+            };
+            """);
+        Func<Task>[] changes =
+        [
+            async () =>
+            {
+                await page.ClickAsync("button", "Edit");
+                await page.ReplaceAsync("textarea", "saved");
+                await page.ClickAsync("button", "Save");
+            },
+            async () =>
+            {
+                await page.ClickAsync("button", "New key");
+                await page.ReplaceAsync("input[name=key]", "late-c");
+                await page.ClickAsync("button", "Create");
+            },
+            async () =>
+            {
+                await page.ClickAsync(".detail button", "Delete");
+                await page.ClickAsync("dialog button", "Delete");
+            },
+        ];
+        foreach (var change in changes)
+        {
+            await page.GoToAsync("#/keys/late-a");
+            await page.SeesAsync("h1.key", "late-a");
+            await change();
+            await Poll.UntilAsync(
+                "the response is held", async () => await page.EvaluateAsync("typeof respond") == "function");
+            var isForm = await page.ShowsAsync("textarea");
+            await page.GoToAsync("#/keys/late-b");
+            if (isForm) await page.ClickAsync("dialog button", "Discard");
+            await page.SeesAsync("pre.value", "other");
+            await page.ClickAsync("button", "Edit");
+            await page.ReplaceAsync("textarea", "unsaved");
+            // The page replaces a view within 150 ms.
+            await page.EvaluateAsync("respond(); respond = null; new Promise(end => setTimeout(end, 400, true))");
+            await page.SeesAsync("textarea", "unsaved");
+            Assert.True(await page.AsksBeforeReloadAsync());
+            await page.ClickAsync("button", "Cancel");
+        }
+    }
+
+    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");

@@ -34,6 +34,7 @@ export function showCreation(place, prefix, created, close) {
     await send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
       body, headers: { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': id },
     });
+    if (!message.isConnected) return; // the user has left, and may be editing another key
     releaseEdit();
     created(name.value);
   };
@@ -66,9 +67,10 @@ export function showCreation(place, prefix, created, close) {
 
 /** @param showAgain shows the value again, whether it was saved or not. */
 export function showEditor(place, value, showAgain) {
-  const close = () => {
+  const close = async () => {
+    if (!message.isConnected) return; // the user has left, and may be editing another key
     releaseEdit();
-    return showAgain();
+    await showAgain();
   };
   const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');

@@ -22,12 +22,14 @@ const LOCK_CHECK = 2000;
 export async function showEntry(place, key, changed, signal, focus = false) {
   const turn = place.turn = {};
   const isCurrent = () => place.turn === turn && !signal.aborted;
-  const again = () => showEntry(place, key, changed, signal, true);
+  const back = () => showEntry(place, key, changed, signal, true);
+  // A change may end after the user has moved on, and must not replace what is shown then.
+  const again = () => isCurrent() && back();
   const expired = () => showEntry(place, key, changed, signal);
   const timer = setTimeout(() => isCurrent() && place.replaceChildren(heading(key), loading('Reading …')), 150);
   try {
     const value = await readValue(key, signal);
-    const context = { place, changed, again, expired, isCurrent };
+    const context = { place, changed, again, back, expired, isCurrent };
     if (isCurrent()) place.replaceChildren(heading(key), ...value ? entry(value, context) : absent(key, context));
   } catch (error) {
     if (isCurrent()) place.replaceChildren(heading(key), failure(error, again));
@@ -42,17 +44,17 @@ const absent = (key, context) => [el('div', { class: 'empty' },
   el('div', { class: 'actions' },
     el('button', { onclick: context.again }, 'Look again'), historyButton(key, context)))];
 
-const historyButton = (key, { place, again, changed }) =>
-  el('button', { onclick: () => showHistory(place, key, again, changed) }, 'History');
+const historyButton = (key, { place, back, changed }) =>
+  el('button', { onclick: () => showHistory(place, key, back, changed) }, 'History');
 
 function entry(value, context) {
-  const { place, again } = context;
+  const { place, again, back } = context;
   const lock = lockOf(value);
   if (lock?.isRenewed) return lockEntry(value, lock, context);
   const expiry = el('dd', {}, expiryText(value));
   const message = el('div');
   const actions = el('div', { class: 'actions' },
-    el('button', { class: 'main', onclick: () => showEditor(place, value, again) }, 'Edit'),
+    el('button', { class: 'main', onclick: () => showEditor(place, value, back) }, 'Edit'),
     el('button', { onclick: () => setExpiry(value, actions, message, context) }, 'Set expiry'),
     historyButton(value.key, context),
     el('button', { onclick: () => save(value) }, 'Download'),

@@ -18,10 +18,12 @@ const WORDS = { put: 'Set', delete: 'Deleted', expire: 'Expired' };
 /** Its chunks are other keys, which a revert would not bring back. */
 const LARGE_STATE = 'application/vnd.orleanskv.state';
 
-/** @param close shows the key again; `changed` is called when a revert has created or deleted it. */
-export async function showHistory(place, key, close, changed) {
+/** @param back shows the key again; `changed` is called when a revert has created or deleted it. */
+export async function showHistory(place, key, back, changed) {
   const turn = place.turn = {};
-  const again = () => showHistory(place, key, close, changed);
+  // A revert may end after the user has moved on, and must not replace what is shown then.
+  const again = () => place.turn === turn && showHistory(place, key, back, changed);
+  const close = () => place.turn === turn && back();
   const show = content => place.turn === turn && place.replaceChildren(heading(key),
     el('div', { class: 'actions' },
       el('button', { onclick: close }, 'Back to the key'), el('button', { onclick: again }, 'Reload')),
