@@ -140,7 +140,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     end = await attempt(target, maxWait, cancellation).ConfigureAwait(false);
                     // A node that was only overloaded has not failed, so the client stays there.
                     Note(operation, run.Overloads > 0 ? [target] : targets, target, end, window);
-                    if (WhileBusy is not null && !operation.IsUrgent && !operation.IsLocal) NoteOutage(end, began);
+                    if (WhileBusy is not null && !operation.IsUrgent) NoteOutage(operation, end, began);
                 }
                 catch (RequestRefusedException e) when (run.AfterLoss(e.Message) is { } unknown)
                 {
@@ -211,10 +211,11 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     /// <summary>
     /// Tracks whether the store is down. A refusal for overload says nothing, because an outage causes those too.
+    /// Neither does the success of a local read, which needs no majority.
     /// </summary>
-    private void NoteOutage<TReply>(Attempt<TReply> attempt, long began)
+    private void NoteOutage<TReply>(Operation operation, Attempt<TReply> attempt, long began)
     {
-        if (attempt.Cause == FailureCause.Overloaded) return;
+        if (attempt.Cause == FailureCause.Overloaded || (operation.IsLocal && attempt.Failure is null)) return;
         if (attempt.Failure is null || attempt.Cause == FailureCause.Stalled)
         {
             Volatile.Write(ref _failingSince, NotFailing);

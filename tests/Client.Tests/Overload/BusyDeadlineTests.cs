@@ -106,6 +106,14 @@ public sealed class BusyDeadlineTests
         Assert.InRange(Seconds, 8, 11);
     }
 
+    [Fact]
+    public async Task A_local_read_that_keeps_failing_ends_at_the_usual_deadline()
+    {
+        var ended = await RunAsync(Operation.Get("k", null) with { IsLocal = true }, () => Down);
+        Assert.IsType<RetryResult<int>.Unavailable>(ended);
+        Assert.InRange(Seconds, 8, 11);
+    }
+
     /// <param name="problemOf">Gets the query of a request, and returns the type of a 503, or null for a value.</param>
     private HttpKeyValueClient HttpClientOf(Func<string, string?> problemOf) => new(
         new() { Nodes = { "a:1" }, CreateHandler = () => new Node(problemOf), WhileBusy = _loop.WhileBusy },
