@@ -70,6 +70,28 @@ public sealed class NameTests
         Assert.Equal(1, await client.IncrementAsync("k"));
     }
 
+    /// <summary>A lookup can take longer than the five seconds that a node allows for the network (rule R60).</summary>
+    [Fact]
+    public async Task A_retry_ages_during_the_lookup()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        string? age = null;
+        cluster.A.Fault = (context, next) =>
+        {
+            age = context.Request.Headers["Idempotency-Age"];
+            return next();
+        };
+        using var attempts = new Attempts(_time, access: new() { Names = _names });
+        var first = KeyRequests.Change(new BatchOperation.Increment("k").Prepare());
+        var retry = first with { Age = TimeSpan.FromSeconds(1) };
+        var server = Server.FromAddress(cluster.A.Address.Replace("127.0.0.1", Host))!;
+        var sending = attempts.TryAsync(server, retry, TimeSpan.FromSeconds(30), default);
+        _time.Advance(TimeSpan.FromSeconds(10));
+        _answer.SetResult(First);
+        Assert.Null((await sending.Soon()).Failure);
+        Assert.Equal("11", age);
+    }
+
     /// <summary>On Linux, a listener whose queue is full drops the packets of new connections.</summary>
     [LinuxFact]
     public async Task The_second_address_of_a_name_decides_if_the_first_drops_packets()

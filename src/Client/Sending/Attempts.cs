@@ -146,6 +146,7 @@ internal sealed class Attempts : IDisposable
         using var check = isLost is null ? null : OverdueCalls.Watch(
             UsualTime, late => isLost(server, late, awaitsConnection && body!.IsWaiting), linked);
         var address = message.RequestUri;
+        var start = _time.GetTimestamp();
         try
         {
             // A separate step, so that a change whose time ends here is known not to have been sent.
@@ -154,6 +155,8 @@ internal sealed class Attempts : IDisposable
                 cancellation.ThrowIfCancellationRequested();
                 return (null, unresolved);
             }
+            // The lookup may have taken longer than the margin that a node adds to the age of a retry (rule R60).
+            if (request.Age is { } age) KvRequest.SetAge(message, age + _time.GetElapsedTime(start));
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
             _ports?.NoteAnswer(server);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);

@@ -91,8 +91,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         Add(message, "If-Match", IfMatch);
         Add(message, "If-None-Match", IfNoneMatch);
         Add(message, "Idempotency-Key", IdempotencyKey);
-        if (Age is { } age)
-            Add(message, "Idempotency-Age", string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0.###}"));
+        if (Age is { } age) SetAge(message, age);
         Add(message, "Idempotency-Received", Received);
         Add(message, "Last-Event-ID", LastEventId);
         if (Method == HttpMethod.Get) return message;
@@ -103,6 +102,13 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         if (ContentType is not null)
             message.Content.Headers.TryAddWithoutValidation("Content-Type", ContentType);
         return message;
+    }
+
+    /// <summary>Sets or replaces the age that a retry states.</summary>
+    public static void SetAge(HttpRequestMessage message, TimeSpan age)
+    {
+        message.Headers.Remove("Idempotency-Age");
+        Add(message, "Idempotency-Age", string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0.###}"));
     }
 
     private static void Add(HttpRequestMessage message, string name, string? value)
