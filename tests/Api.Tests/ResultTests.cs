@@ -85,6 +85,8 @@ public sealed class ResultTests : ApiTest
         Assert.InRange(_store.LastChange!.Age, 2500, 2500 + Poll.Patience.TotalMilliseconds);
         (await PutAsync("/k", "1", id)).Is(201);
         Assert.Equal(0, _store.LastChange!.Age);
+        (await PutAsync("/k", "1", id, ("Idempotency-Age", "0"))).Is(201); // older clients round a quick retry to 0
+        Assert.True(_store.LastChange!.Age >= 1);
         const string Batch = """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""";
         (await Node.SendAsync("POST", "/_/batch", Json(Batch), ("Idempotency-Age", "0"))).Is(200);
         Assert.True(_store.LastChange!.Age >= 1); // a batch adds the time since it arrived

@@ -24,7 +24,7 @@ public sealed class RepeatTests
         double Age(int sent) => double.Parse(_net.Ages[sent]!, System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A node takes an age of zero for a first attempt.</summary>
+    /// <summary>In a transaction of the Orleans and embedded clients, an age of zero means a first attempt.</summary>
     [Fact]
     public async Task A_retry_that_follows_immediately_has_an_age_above_zero()
     {
