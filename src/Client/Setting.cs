@@ -31,13 +31,13 @@ internal sealed record Setting(string Path, string Value, int Source)
     /// <summary>
     /// Reads a list, which each source may give as an array or as a string with commas. A later string, or a later
     /// array that is numbered from 0 without gaps, replaces the list, because .NET's usual merge by index could mix two
-    /// clusters. Other entries replace those with their index. An empty string, as from an unset variable, undoes only
-    /// an earlier string.
+    /// clusters. Other entries replace those with their index. An empty string, as from an unset variable, or a null
+    /// undoes only an earlier string.
     /// </summary>
     /// <param name="isPositional">
     /// Whether the position of an entry has a meaning. Then empty entries are kept, and a later array never drops the
-    /// remaining entries of an earlier one. An empty string undoes an array too, because an embedded store's lists may
-    /// be empty.
+    /// remaining entries of an earlier list or string. An empty string undoes an array too, because an embedded store's
+    /// lists may be empty.
     /// </param>
     /// <returns>The entries, separated by commas; null if there are none.</returns>
     /// <exception cref="InvalidOperationException">One source has both forms, and they differ.</exception>
@@ -48,12 +48,12 @@ internal sealed record Setting(string Path, string Value, int Source)
         string? rival = null;
         foreach (var (source, layer) in LayersOf(key).Index())
         {
-            if (layer is { Value: null, Entries.Count: 0 }) continue;
+            if (layer is { Value: null, Entries.Count: 0 } && !(layer.HasKey && wasString)) continue;
             var isString = layer.Entries.Count == 0;
             if (isString && layer.Value == "" && !wasString && !isPositional) continue;
-            var given = isString ? Numbered(layer.Value!.Split(',')) : layer.Entries;
+            var given = isString ? Numbered((layer.Value ?? "").Split(',')) : layer.Entries;
             var isWhole = Enumerable.Range(0, given.Count).All(index => given.ContainsKey(NameOf(index)));
-            if (isWhole && (isString || wasString || !isPositional)) entries.Clear();
+            if (isWhole && (isString || !isPositional)) entries.Clear();
             if (isWhole) lastWhole = source;
             foreach (var (name, entry) in given) entries[name] = entry;
             if (!isString && layer.Value is { Length: > 0 }) rival = layer.Value;
@@ -117,7 +117,10 @@ internal sealed record Setting(string Path, string Value, int Source)
     private static Layer LayerOf(IConfigurationProvider provider, string path)
     {
         var names = provider.GetChildKeys([], path).Distinct(StringComparer.OrdinalIgnoreCase);
-        return new(ValueAt(path), names.ToDictionary(name => name, name => ValueAt($"{path}:{name}") ?? ""));
+        return new(ValueAt(path), names.ToDictionary(name => name, name => ValueAt($"{path}:{name}") ?? ""))
+        {
+            HasKey = provider.TryGet(path, out _),
+        };
 
         string? ValueAt(string key) => provider.TryGet(key, out var value) ? value : null;
     }
@@ -128,5 +131,9 @@ internal sealed record Setting(string Path, string Value, int Source)
     private static string NameOf(int index) => index.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>What one source says about a key: its own value, and those of its children by name.</summary>
-    private sealed record Layer(string? Value, Dictionary<string, string> Entries);
+    private sealed record Layer(string? Value, Dictionary<string, string> Entries)
+    {
+        /// <summary>Whether the source sets the key itself, even if only to null.</summary>
+        public bool HasKey { get; init; }
+    }
 }

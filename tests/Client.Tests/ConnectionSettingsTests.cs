@@ -103,6 +103,24 @@ public sealed class ConnectionSettingsTests
     public void An_empty_value_undoes_a_list_of_an_embedded_store(string sources, string? expected) =>
         Assert.Equal(expected, Setting.ReadList(Section(sources).GetSection("Nodes"), isPositional: true)?.Value);
 
+    [Theory]
+    [InlineData("Kv:Nodes=a:1,b:1,c:1 > Kv:Nodes:0=x:1", "x:1,b:1,c:1")]
+    [InlineData("Kv:Nodes=a:1,b:1,c:1 > Kv:Nodes:1=x:1", "a:1,x:1,c:1")]
+    [InlineData("Kv:Nodes=a:1 > Kv:Nodes:0=x:1 Kv:Nodes:1=y:1", "x:1,y:1")]
+    [InlineData("Kv:Nodes:0=a:1 Kv:Nodes:1=b:1 > Kv:Nodes=x:1", "x:1")]
+    public void Only_a_string_shortens_a_list_of_an_embedded_store(string sources, string expected) =>
+        Assert.Equal(expected, Setting.ReadList(Section(sources).GetSection("Nodes"), isPositional: true)?.Value);
+
+    [Theory]
+    [InlineData("Nodes=a:1", true, null), InlineData("Nodes=a:1", false, null)]
+    [InlineData("Nodes:0=a:1", true, "a:1"), InlineData("Nodes:0=a:1", false, "a:1")]
+    public void A_null_undoes_a_string_but_not_an_array(string earlier, bool isPositional, string? expected)
+    {
+        var root = new ConfigurationBuilder().AddCommandLine([earlier])
+            .AddJsonStream(new MemoryStream("""{"Nodes":null}"""u8.ToArray())).Build();
+        Assert.Equal(expected, Setting.ReadList(root.GetSection("Nodes"), isPositional)?.Value);
+    }
+
     [Fact]
     public void A_connection_string_in_code_is_never_mixed_with_the_nodes_of_a_section()
     {

@@ -55,10 +55,9 @@ public sealed class SectionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Nodes=a:1,b:1", "Nodes:0=x:1", "x:1")]
+    [InlineData("Nodes=a:1,b:1", "Nodes:0=x:1", "x:1,b:1")]
     [InlineData("Nodes:1=b:1", "Nodes:0=x:1", "x:1,b:1")]
-    public void A_later_list_replaces_a_string_but_keeps_the_positions_of_a_list(
-        string earlier, string later, string nodes)
+    public void A_later_list_is_merged_by_position(string earlier, string later, string nodes)
     {
         var builder = Builder();
         foreach (var setting in new[] { earlier, later })
