@@ -81,6 +81,36 @@ public sealed partial class MemberNameTests
         static string? NameIn(string json, JsonTypeInfo<Account[]> type) => Json(json).ToObject(type)![0].UserName;
     }
 
+    [Theory]
+    [InlineData("User-Agent"), InlineData("useragent"), InlineData("user__agent")]
+    public void Extension_data_with_the_letters_of_an_omitted_member_stays_extension_data(string name)
+    {
+        var type = Info<Request>(new(SnakeCase.Default.Options)
+        {
+            DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        });
+        var written = Value.FromJson(new Request(null) { Rest = new() { [name] = "curl" } }, type);
+        var read = written.ToObject(type)!;
+        Assert.Null(read.UserAgent);
+        Assert.Equal(written, Value.FromJson(read, type));
+    }
+
+    [Fact]
+    public void A_type_with_extension_data_is_read_both_in_camel_case_and_in_snake_case()
+    {
+        var web = Info<Request>(new(JsonSerializerOptions.Web) { TypeInfoResolver = SnakeCase.Default });
+        Assert.Equal(new("curl"), Json("""{"user_agent":"curl"}""").ToObject(web));
+        Assert.Equal(new("curl"), Json("""{"userAgent":"curl"}""").ToObject(SnakeCase.Default.Request));
+    }
+
+    [Fact]
+    public void Members_that_differ_only_by_case_are_read_through_a_converter()
+    {
+        var type = Info<Boxed<Twins>>(new() { Converters = { new BoxConverter<Twins>() } });
+        var boxed = new Boxed<Twins>(new(1, 2, null));
+        Assert.Equal(boxed, Value.FromJson(boxed, type).ToObject(type));
+    }
+
     [Fact]
     public void Names_in_any_case_are_read_at_every_depth_with_every_kind_of_contract()
     {
@@ -192,6 +222,12 @@ public sealed partial class MemberNameTests
 
     internal sealed record Account(string UserName, int TotalCents, Account? PaidBy);
 
+    internal sealed record Request(string? UserAgent)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, object>? Rest { get; set; }
+    }
+
     internal readonly record struct Point(int X, int Y);
 
     internal sealed record Everything(List<Flag> Flags, Dictionary<string, Flag[]> ByName, Point? Where)
@@ -236,8 +272,19 @@ public sealed partial class MemberNameTests
             JsonSerializer.Serialize(writer, value.Flag, options);
     }
 
+    private sealed record Boxed<T>(T Content);
+
+    private sealed class BoxConverter<T> : JsonConverter<Boxed<T>>
+    {
+        public override Boxed<T> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(JsonSerializer.Deserialize<T>(ref reader, options)!);
+
+        public override void Write(Utf8JsonWriter writer, Boxed<T> value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value.Content, options);
+    }
+
     [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
-    [JsonSerializable(typeof(Account))]
+    [JsonSerializable(typeof(Account)), JsonSerializable(typeof(Request)), JsonSerializable(typeof(JsonElement))]
     internal sealed partial class SnakeCase : JsonSerializerContext;
 
     [JsonSerializable(typeof(Everything))]

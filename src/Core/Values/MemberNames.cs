@@ -48,10 +48,17 @@ internal sealed class MemberNames
         var names = new MemberNames(json);
         using (var document = JsonDocument.Parse(json, DocumentOptions(type.Options)))
             names.Visit(document.RootElement, type);
-        // A converter usually passes its options back to the serializer for the objects inside it.
-        if (names._hasConverter && !names._needsCase && !ignoresCase)
-            type = CaseInsensitive.GetValue(type, IgnoringCase);
-        return JsonSerializer.Deserialize(names.Finish(), type);
+        var corrected = names.Finish();
+        if (!names._hasConverter || names._needsCase || ignoresCase) return JsonSerializer.Deserialize(corrected, type);
+        try
+        {
+            // A converter usually passes its options back to the serializer for the objects inside it.
+            return JsonSerializer.Deserialize(corrected, CaseInsensitive.GetValue(type, IgnoringCase));
+        }
+        catch (InvalidOperationException)
+        {
+            return JsonSerializer.Deserialize(corrected, type); // one of those has members that differ only by case
+        }
     }
 
     private static JsonDocumentOptions DocumentOptions(JsonSerializerOptions options) => new()
@@ -77,13 +84,15 @@ internal sealed class MemberNames
     /// Whether the program may write this type both in camelCase and with separators. A context that serves as the
     /// resolver of other options follows their policy, and applies its own only to calls that pass its JsonTypeInfo.
     /// </summary>
-    private static bool MaySeparateWords(JsonTypeInfo type)
-    {
-        return type.Kind == JsonTypeInfoKind.Object
-            && (Separates(type.Options) || Separates((type.OriginatingResolver as JsonSerializerContext)?.Options));
+    private static bool MaySeparateWords(JsonTypeInfo type) =>
+        type.Kind == JsonTypeInfoKind.Object && SeparatingPolicyOf(type) is not null;
 
-        static bool Separates(JsonSerializerOptions? options) =>
-            options?.PropertyNamingPolicy is { } policy && policy != JsonNamingPolicy.CamelCase;
+    private static JsonNamingPolicy? SeparatingPolicyOf(JsonTypeInfo type)
+    {
+        return Of(type.Options) ?? Of((type.OriginatingResolver as JsonSerializerContext)?.Options);
+
+        static JsonNamingPolicy? Of(JsonSerializerOptions? options) =>
+            options?.PropertyNamingPolicy is { } policy && policy != JsonNamingPolicy.CamelCase ? policy : null;
     }
 
     /// <summary>Removes the separators between words. A leading one stays, because "_id" is not "id".</summary>
@@ -150,14 +159,19 @@ internal sealed class MemberNames
             .ToLookup(member => member.Name, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>The members with the same words as a name, except those that the JSON has a better match for.</summary>
+    /// <remarks>If the type has extension data, a spelling that its policy does not produce belongs there.</remarks>
     private static IEnumerable<JsonPropertyInfo> WithSameWords(string name, JsonElement json, JsonTypeInfo type)
     {
         var members = JoinedMembers.GetValue(
             type,
             contract => MembersOf(contract).SelectMany(similar => similar)
                 .ToLookup(member => Joined(member.Name), StringComparer.OrdinalIgnoreCase));
-        return members[Joined(name)].Where(member => !json.EnumerateObject()
-            .Any(other => member.Name.Equals(NameOf(other), StringComparison.OrdinalIgnoreCase)));
+        var policy = SeparatingPolicyOf(type)!;
+        return members[Joined(name)]
+            .Where(member => policy.ConvertName(name) == member.Name || policy.ConvertName(member.Name) == name
+                || !type.Properties.Any(other => other.IsExtensionData))
+            .Where(member => !json.EnumerateObject()
+                .Any(other => member.Name.Equals(NameOf(other), StringComparison.OrdinalIgnoreCase)));
     }
 
     /// <summary>Finds the member that a property of a JSON object belongs to. An exact match always wins.</summary>
