@@ -1,7 +1,7 @@
 namespace OrleansKv.Storage;
 
 /// <summary>Remembers the first corruption that a running store finds, and records it on disk.</summary>
-internal sealed class DamageRecord(string folder, SyncMark mark)
+internal sealed class DamageRecord(string folder, SyncMark mark, FileCheck files)
 {
     private volatile string? _first;
 
@@ -15,6 +15,8 @@ internal sealed class DamageRecord(string folder, SyncMark mark)
     /// <returns>The exception to throw.</returns>
     public StoreException Recorded(StoreException damage)
     {
+        // RocksDB opens files by path, so it may have read another folder. That says nothing about this store.
+        if (files.IsMoved) return StoreErrors.Moved(folder, damage);
         if (Interlocked.CompareExchange(ref _first, damage.Message, null) is not null) return damage;
         try
         {

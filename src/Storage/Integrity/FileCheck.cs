@@ -20,14 +20,16 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     /// <summary>The name of the manifest at the last check.</summary>
     private string _manifest = "";
 
+    /// <summary>Whether the database is no longer at its path. Safe on any thread.</summary>
+    public bool IsMoved => FileIdentity.IsGoneFromPath(_anchor, _anchorPath);
+
     /// <summary>Whether another folder has taken the place of the database. Safe on any thread.</summary>
-    public bool IsReplaced =>
-        FileIdentity.IsGoneFromPath(_anchor, _anchorPath) && Directory.Exists(StoreFolder.DatabaseIn(folder.Path));
+    public bool IsReplaced => IsMoved && Directory.Exists(StoreFolder.DatabaseIn(folder.Path));
 
     /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
     {
-        if (FileIdentity.IsGoneFromPath(_anchor, _anchorPath)) throw StoreErrors.Moved(folder.Path);
+        if (IsMoved) throw StoreErrors.Moved(folder.Path);
     }
 
     /// <exception cref="StoreException">The folder, or a file that cannot be written again, is gone.</exception>

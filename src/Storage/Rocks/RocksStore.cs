@@ -68,7 +68,7 @@ public sealed class RocksStore : IAcceptorStore
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
         _writer = new(_database, _log is null ? null : _log.AfterCommit);
-        _damage = new(folder.Path, _mark);
+        _damage = new(folder.Path, _mark, _files);
         _walks = new(folder.Path, _database, _damage, AwaitPublished);
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);

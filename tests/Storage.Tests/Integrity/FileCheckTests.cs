@@ -178,6 +178,34 @@ public sealed class FileCheckTests : IDisposable
         if (isScrub) Assert.Contains("was moved away", refusal?.Message);
     }
 
+    /// <summary>RocksDB opens a blob file by its path at the first read, and finds none or another store's.</summary>
+    [UnixTheory, InlineData(false), InlineData(true)]
+    public void A_read_from_a_folder_that_took_its_place_does_not_mark_the_store_as_damaged(bool isOtherStore)
+    {
+        using var parked = new TempFolder();
+        using var store = Open(_folder);
+        using var other = isOtherStore ? new TempFolder() : _folder.Copy();
+        store.PutAll(Samples.Keys(Keys), 1, new string('x', 500));
+        store.Flush();
+        if (isOtherStore)
+        {
+            using var second = Open(other);
+            second.PutAll(Samples.Keys(Keys), 7, string.Join(',', Enumerable.Range(0, 300)));
+            second.Flush();
+        }
+        var (place, intruder) = isOtherStore ? (_folder.Path, other.Path) : (_folder.Database, other.Database);
+        Directory.Move(place, parked["original"]);
+        Directory.Move(intruder, place);
+        var refusal = Assert.Throws<StoreException>(() => store.ReadCopy(Samples.Keys(Keys).First()));
+        store.Dispose();
+
+        Directory.Move(place, intruder);
+        Directory.Move(parked["original"], place);
+        using var original = _folder.Copy();
+        AssertWhole(original, 1);
+        Assert.Contains("was moved away", refusal.Message);
+    }
+
     [UnixFact]
     public void A_process_that_still_holds_a_replaced_store_asks_for_its_own_restart()
     {
