@@ -272,6 +272,57 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task The_editor_accepts_no_input_that_the_response_to_a_save_would_discard()
+    {
+        await kv.OkAsync("set slow-save old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/slow-save");
+        await page.ClickAsync("button", "Edit");
+        await page.RunAsync("""
+            const send = fetch;
+            window.fetch = async (path, options) => {
+              if (options.method !== 'PUT') return send(path, options);
+              window.fetch = send;
+              await new Promise((_, reject) => { window.fail = reject; });
+            };
+            """);
+        await page.ReplaceAsync("textarea", "sent");
+        await page.RunAsync("document.querySelector('form.editor').requestSubmit()"); // as Ctrl+Enter does
+        await Poll.UntilAsync("the request is held", async () => await page.EvaluateAsync("typeof fail") == "function");
+        await page.TypeAsync(" too late");
+        Assert.Equal("sent", await page.EvaluateAsync("document.querySelector('textarea').value"));
+
+        await page.RunAsync("fail(new TypeError('The request is lost.'))");
+        await page.SeesAsync("button", "Try again");
+        await page.TypeAsync(" again");
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync("pre.value", "sent again");
+    }
+
+    [ChromiumFact]
+    public async Task A_late_response_to_a_change_does_not_close_the_form_that_deletes_keys()
+    {
+        await kv.OkAsync("set slow-delete old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/slow-delete");
+        await page.ClickAsync(".detail button", "Delete");
+        await page.RunAsync("""
+            const send = fetch;
+            window.fetch = async (path, options) => {
+              const response = await send(path, options);
+              if (options.method === 'DELETE') await new Promise(resolve => { window.respond = resolve; });
+              return response;
+            };
+            """);
+        await page.ClickAsync("dialog button", "Delete");
+        await Poll.UntilAsync(
+            "the response is held", async () => await page.EvaluateAsync("typeof respond") == "function");
+        await page.ClickAsync("button", "Delete keys");
+        await page.SeesAsync("h1", "Delete keys");
+        // The page replaces a view within 150 ms, and closing this form would stop its delete.
+        await page.EvaluateAsync("respond(); new Promise(end => setTimeout(end, 400, true))");
+        Assert.True(await page.ShowsAsync("input[name=prefix]"));
+    }
+
+    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");

@@ -25,6 +25,7 @@ export function showDeletion(place, prefix, changed, close) {
     el('div', { class: 'actions' }, start, el('button', { type: 'button', onclick: close }, 'Close')));
   // An input drops line breaks, and what is left would name other keys.
   form.elements.prefix.value = /[\r\n]/.test(prefix) ? '' : prefix.replace(/\*$/, '**');
+  place.turn = {};
   place.replaceChildren(form);
   form.elements.prefix.focus();
 

@@ -13,13 +13,15 @@ export const failure = (error, retry) => el('div', { class: 'failure', role: 'al
   retry && el('button', { type: 'button', onclick: retry }, 'Try again'));
 
 /**
- * Runs an action of a form: its buttons are off meanwhile, and a failure is shown in `place` with a retry.
+ * Runs an action of a form, and shows a failure in `place` with a retry. The form's buttons and fields are disabled
+ * meanwhile, because later input would not be sent, and would be lost when the form closes.
  * @param handle gets the error first; returns true if it has dealt with it.
  */
 export async function run(form, place, action, handle = () => false) {
   place.replaceChildren();
-  const buttons = [...form.querySelectorAll('button')].filter(button => !button.disabled);
-  for (const button of buttons) button.disabled = true;
+  const focused = document.activeElement;
+  const controls = [...form.querySelectorAll('button, input, textarea, select')].filter(control => !control.disabled);
+  for (const control of controls) control.disabled = true;
   form.setAttribute('aria-busy', 'true');
   try {
     await action();
@@ -28,6 +30,8 @@ export async function run(form, place, action, handle = () => false) {
     else if (!await handle(error)) place.replaceChildren(failure(error, () => run(form, place, action, handle)));
   } finally {
     form.removeAttribute('aria-busy');
-    for (const button of buttons) button.disabled = false;
+    for (const control of controls) control.disabled = false;
+    // Disabling a control takes the focus from it.
+    if (document.activeElement === document.body) focused.focus({ preventScroll: true });
   }
 }
