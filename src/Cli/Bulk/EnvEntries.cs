@@ -106,7 +106,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         while (await NextOfValueAsync(isInBlock ? LooksLikeSetting : IsAssignment, cancellation) is { } next)
         {
             lines.Add(next);
-            if (PemBegin().IsMatch(next)) isInBlock = true;
+            if (next.StartsWith("-----BEGIN ", StringComparison.Ordinal)) isInBlock = true;
             else if (IsPemEnd(next)) isInBlock = false;
         }
         var last = lines.FindLastIndex(IsPemEnd);

@@ -158,6 +158,15 @@ public sealed class IntendedImports : IAsyncLifetime
         Assert.Equal($"{Pem}\n{Pem}", Encoding.UTF8.GetString(_cluster.Entries["CERT"].Bytes));
     }
 
+    [Fact]
+    public async Task A_later_PEM_block_may_have_any_label()
+    {
+        const string Pem = "-----BEGIN X-----\nYQ==\n-----END X-----\n"
+            + "-----BEGIN X9.42 DH PARAMETERS-----\nYWI=\n-----END X9.42 DH PARAMETERS-----";
+        await ImportAsync(0, $"CERT={Pem}\n");
+        Assert.Equal($"CERT={Pem}", Stored);
+    }
+
     [Theory]
     [InlineData("key,value,note\na,1,x\n", "These columns are not imported")]
     [InlineData("a,1\nkey,value\nb,2\n", "The header has 1 line")]
