@@ -323,6 +323,25 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task After_the_Back_button_the_list_names_the_application_whose_keys_are_shown()
+    {
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}?application=shop#/keys");
+        await page.SeesAsync(".views select", "shop");
+        await page.RunAsync("""
+            document.querySelector('h1').textContent = 'The first page';
+            const list = document.querySelector('.views select');
+            list.value = '';
+            list.dispatchEvent(new Event('change'));
+            """);
+        await page.SeesAsync("h1", "Choose a key");
+
+        // The browser restores the page from its back/forward cache, or else loads it again.
+        await page.RunAsync("history.back()");
+        await page.SeesAsync(".views select", "shop");
+        Assert.Equal("shop", await page.EvaluateAsync("document.querySelector('.views select').value"));
+    }
+
+    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");

@@ -22,7 +22,9 @@ export async function offerApplications(place) {
   place.append(choice);
 
   async function choose() {
-    if (!await mayLeave()) choice.value = application ?? '';
-    else location.href = `${location.pathname}${choice.value ? `?application=${choice.value}` : ''}#/keys`;
+    const name = choice.value;
+    // The list must name this page's application: the user may stay, or return to it with the Back button.
+    choice.value = application ?? '';
+    if (await mayLeave()) location.href = `${location.pathname}${name ? `?application=${name}` : ''}#/keys`;
   }
 }
