@@ -239,7 +239,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     [GeneratedRegex(@"\\[:=#! ]|\\u[0-9A-Fa-f]{4}|^[^\\]*\\$|:\\\\")]
     private static partial Regex JavaEscape();
 
-    [GeneratedRegex(@"^-----BEGIN [A-Z0-9 ]+-----[ \t]*$")]
+    [GeneratedRegex(@"^-----BEGIN (?:(?!--)[ -~])+-----[ \t]*$")]
     private static partial Regex PemBegin();
 
     [GeneratedRegex(@"^[ \t]*(?:export[ \t]+)?(?<name>[A-Za-z0-9_\x80-\xFF][A-Za-z0-9_.:/\x80-\xFF-]*)[ \t]*=")]

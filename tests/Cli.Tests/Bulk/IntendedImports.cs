@@ -158,13 +158,14 @@ public sealed class IntendedImports : IAsyncLifetime
         Assert.Equal($"{Pem}\n{Pem}", Encoding.UTF8.GetString(_cluster.Entries["CERT"].Bytes));
     }
 
-    [Fact]
-    public async Task A_later_PEM_block_may_have_any_label()
+    [Theory]
+    [InlineData("X", "X9.42 DH PARAMETERS"), InlineData("X9.42 DH PARAMETERS", "X"), InlineData("PKCS #7-A", "X")]
+    public async Task A_PEM_block_may_have_any_label(string first, string second)
     {
-        const string Pem = "-----BEGIN X-----\nYQ==\n-----END X-----\n"
-            + "-----BEGIN X9.42 DH PARAMETERS-----\nYWI=\n-----END X9.42 DH PARAMETERS-----";
-        await ImportAsync(0, $"CERT={Pem}\n");
-        Assert.Equal($"CERT={Pem}", Stored);
+        var pem = $"-----BEGIN {first}-----\nYQ==\n-----END {first}-----\n"
+            + $"-----BEGIN {second}-----\nYWI=\n-----END {second}-----";
+        await ImportAsync(0, $"CERT={pem}\n");
+        Assert.Equal($"CERT={pem}", Stored);
     }
 
     [Theory]
