@@ -34,6 +34,19 @@ public sealed class RepeatTests
         Assert.Equal([null, "0.001"], _net.Ages);
     }
 
+    /// <summary>While a machine sleeps, its monotonic clock stops, and only the time of day advances.</summary>
+    [Theory]
+    [InlineData(3600, "3600")]
+    [InlineData(-3600, "0.001")] // a clock that is set back must not lower the age
+    public async Task A_retry_ages_while_the_machine_sleeps(int seconds, string age)
+    {
+        _net.Then(new IOException("connection reset")).Then(200, "ETag", "\"7\"");
+        var options = new OrleansKvHttpOptions { CreateHandler = () => _net, Nodes = { "a:1", "b:1" } };
+        using var client = new HttpKeyValueClient(options, time: new SleepingClock(_net, seconds));
+        Assert.Equal(new WriteResult.Committed(7, false), await client.TrySetAsync("k", Text).Soon());
+        Assert.Equal([null, age], _net.Ages);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -69,5 +82,13 @@ public sealed class RepeatTests
         var result = await _net.RunAsync(client.TrySetAsync("k", Text));
         Assert.Equal(new WriteResult.Unknown("Read the key.") { IsForgotten = true }, result);
         Assert.Single(_net.Sent);
+    }
+
+    /// <summary>A clock whose time of day jumps when the first request has been sent.</summary>
+    private sealed class SleepingClock(Scripted net, int seconds) : TimeProvider
+    {
+        public override long GetTimestamp() => 0;
+
+        public override DateTimeOffset GetUtcNow() => net.Time.Start.AddSeconds(net.Sent.Count > 0 ? seconds : 0);
     }
 }
