@@ -342,6 +342,53 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task An_editor_that_the_Back_button_restores_protects_further_edits()
+    {
+        await kv.OkAsync("set restored old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/restored");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "discarded");
+        // Stands for the list of applications, after which the back/forward cache keeps the page as it is.
+        await page.RunAsync("void import('/_/ui/unsaved.js').then(({ mayLeave }) => mayLeave())");
+        await page.ClickAsync("dialog button", "Discard");
+        await Poll.UntilAsync(
+            "the question is answered",
+            async () => await page.EvaluateAsync("typeof document.querySelector('dialog')?.id") == "undefined");
+        await page.RunAsync("location.href = '?application=shop#/keys'");
+        await page.SeesAsync("h1", "Choose a key");
+        await page.RunAsync("history.back()");
+        await page.SeesAsync("h1.key", "restored");
+        if (!await page.ShowsAsync("textarea")) await page.ClickAsync("button", "Edit"); // it was loaded again
+
+        await page.ReplaceAsync("textarea", "unsaved");
+        await page.ClickAsync("button", "New key");
+        await page.ClickAsync("dialog button", "Keep editing");
+        await page.SeesAsync("textarea", "unsaved");
+    }
+
+    [ChromiumFact]
+    public async Task A_conflict_is_reported_even_if_the_newer_value_cannot_be_read()
+    {
+        await kv.OkAsync("set contested old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/contested");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "mine");
+        await kv.OkAsync("set contested theirs");
+        await page.RunAsync("""
+            const send = fetch;
+            window.fetch = async (path, options) => {
+              if (!path.endsWith('&raw')) return send(path, options);
+              window.fetch = send;
+              throw new TypeError('The request is lost.');
+            };
+            """);
+        await page.ClickAsync("button", "Save");
+        await page.ClickAsync(".failure button", "Try again");
+        await page.SeesAsync(".conflict pre", "theirs");
+        await page.SeesAsync("textarea", "mine");
+    }
+
+    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");

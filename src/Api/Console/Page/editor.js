@@ -89,7 +89,8 @@ export function showEditor(place, value, showAgain) {
   };
   const submit = form => run(form, message, save, async error => {
     if (!(error instanceof RequestError) || error.type !== 'condition-failed') return false;
-    const current = await readValue(value.key);
+    const current = await readValue(value.key).catch(() => undefined);
+    if (current === undefined) return false; // the user must still learn that nothing was saved
     message.replaceChildren(conflict(base, current, close, () => {
       [base, id, ttl] = [current ?? { revision: null }, newId(), null];
       submit(form);

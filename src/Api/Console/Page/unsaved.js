@@ -36,7 +36,8 @@ export async function mayLeave() {
     cancel: 'Keep editing',
   }).finally(() => { question = null; });
   const isDiscarded = await question;
-  if (isDiscarded) releaseEdit();
+  // The Back button can restore the form, and what is typed then must be protected again.
+  if (isDiscarded && guarded) guardEdit(guarded.form);
   return isDiscarded;
 }
 
