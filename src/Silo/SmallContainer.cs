@@ -55,7 +55,7 @@ internal static class SmallContainer
         {
             var used = GC.GetTotalMemory(forceFullCollection: false);
             live = Math.Min(live, used);
-            if (used > target * 7 / 10 && used > live + ((target - live) / 3))
+            if (IsCollectionDue(used, live, target))
             {
                 GC.Collect();
                 live = GC.GetTotalMemory(forceFullCollection: false);
@@ -65,6 +65,13 @@ internal static class SmallContainer
 #pragma warning restore RS0030
         }
     }
+
+    /// <summary>
+    /// Whether enough garbage may have built up since the last collection, which left <paramref name="live"/> bytes.
+    /// The step has a minimum, because live data near the target would otherwise cause one collection after another.
+    /// </summary>
+    internal static bool IsCollectionDue(long used, long live, long target) =>
+        used > target * 7 / 10 && used > live + Math.Max((target - live) / 3, target / 16);
 
     /// <summary>Saves over 100 MB with large values, and costs them about a tenth more processor time.</summary>
     private static void ReturnLargeBlocks()
