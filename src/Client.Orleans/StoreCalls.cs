@@ -77,14 +77,13 @@ internal sealed class StoreCalls
         CancellationToken cancellation)
     {
         var age = new RepeatAge(_time);
-        var start = _time.GetTimestamp();
+        var start = new AgeClock(_time);
         return WriteAsync(operation, (p, c) => age.TryAsync(since => attempt(key, Aged(since), p, c)), cancellation);
 
         KeyChange Aged(TimeSpan? sinceLoss)
         {
             // The caller's own retry also ages while it waits here. Too low an age could apply it twice (rule R60).
-            if (change.Age > 0)
-                return change.Repeated(TimeSpan.FromMilliseconds(change.Age) + _time.GetElapsedTime(start));
+            if (change.Age > 0) return change.Repeated(TimeSpan.FromMilliseconds(change.Age) + start.Elapsed);
             return sinceLoss is { } passed ? change.Repeated(passed) : change;
         }
     }

@@ -183,7 +183,7 @@ internal sealed class RepeatAge(TimeProvider time)
     /// <summary>The least age of a retry. Ages are sent in milliseconds, and zero stands for a first attempt.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMilliseconds(1);
 
-    private (long Timestamp, DateTimeOffset Time)? _sent;
+    private AgeClock? _sent;
 
     /// <summary>
     /// When a node received the first attempt whose outcome is unknown. The time of a later attempt says nothing about
@@ -196,18 +196,11 @@ internal sealed class RepeatAge(TimeProvider time)
     /// <param name="attempt">Gets the age; null while no answer was lost.</param>
     public async Task<Attempt<TReply>> TryAsync<TReply>(Func<TimeSpan?, Task<Attempt<TReply>>> attempt)
     {
-        var start = (time.GetTimestamp(), time.GetUtcNow());
-        TimeSpan? age = _sent is { } sent ? Since(sent) : null;
+        var start = new AgeClock(time);
+        var age = _sent?.Elapsed;
         var end = await attempt(age < MinAge ? MinAge : age).ConfigureAwait(false);
         if (end is Attempt<TReply>.Lost lost && _sent is null) (_sent, Received) = (start, lost.Received);
         if (end is Attempt<TReply>.Lost) LostAnswers++;
         return end;
     }
-
-    /// <summary>
-    /// The elapsed time by whichever clock has advanced more. The monotonic clock stops while the machine sleeps, and
-    /// the time of day may be set back. An age that is too high can only make the outcome unknown.
-    /// </summary>
-    private TimeSpan Since((long Timestamp, DateTimeOffset Time) sent) =>
-        TimeSpan.FromTicks(Math.Max(time.GetElapsedTime(sent.Timestamp).Ticks, (time.GetUtcNow() - sent.Time).Ticks));
 }

@@ -146,7 +146,7 @@ internal sealed class Attempts : IDisposable
         using var check = isLost is null ? null : OverdueCalls.Watch(
             UsualTime, late => isLost(server, late, awaitsConnection && body!.IsWaiting), linked);
         var address = message.RequestUri;
-        var start = _time.GetTimestamp();
+        var start = new AgeClock(_time);
         try
         {
             // A separate step, so that a change whose time ends here is known not to have been sent.
@@ -156,7 +156,7 @@ internal sealed class Attempts : IDisposable
                 return (null, unresolved);
             }
             // The lookup may have taken longer than the margin that a node adds to the age of a retry (rule R60).
-            if (request.Age is { } age) KvRequest.SetAge(message, age + _time.GetElapsedTime(start));
+            if (request.Age is { } age) KvRequest.SetAge(message, age + start.Elapsed);
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
             _ports?.NoteAnswer(server);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);
