@@ -389,6 +389,51 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task Undoing_a_save_whose_outcome_is_unknown_is_a_write()
+    {
+        await kv.OkAsync("set undone old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/undone");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "late");
+        await page.RunAsync(DelayTheNext("PUT"));
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await page.ReplaceAsync("textarea", "old");
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync("button", "Edit");
+
+        await page.RunAsync("void deliver().then(response => { document.title = response.status; })");
+        await Poll.UntilAsync(
+            "the delayed save arrives", async () => (await page.EvaluateAsync("document.title")).Length == 3);
+        Assert.Equal("412", await page.EvaluateAsync("document.title"));
+    }
+
+    [ChromiumFact]
+    public async Task A_retry_whose_condition_fails_does_not_claim_that_nothing_was_changed()
+    {
+        await kv.OkAsync("set retried old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/retried");
+        await page.RunAsync(DelayTheNext("DELETE"));
+        await page.ClickAsync(".detail button", "Delete");
+        await page.ClickAsync("dialog button", "Delete");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await kv.OkAsync("set retried new");
+        await page.ClickAsync(".failure button", "Try again");
+        await page.SeesAsync("dialog", "An earlier attempt may have taken effect");
+    }
+
+    /// <summary>A script that fails the next request with this method, and keeps it for <c>deliver()</c>.</summary>
+    private static string DelayTheNext(string method) => $$"""
+        const send = fetch;
+        window.fetch = async (path, options) => {
+          if (options.method !== '{{method}}') return send(path, options);
+          window.fetch = send;
+          window.deliver = () => send(path, { ...options, signal: null });
+          throw new TypeError('The request is delayed.');
+        };
+        """;
+
+    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");

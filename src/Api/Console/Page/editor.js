@@ -75,15 +75,17 @@ export function showEditor(place, value, showAgain) {
   const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');
   let [base, id, ttl] = [value, newId(), null];
+  let wasSent = false; // such an edit may still take effect, so undoing it needs a write
   const save = async () => {
     const edited = await fields.read();
-    const isUnchanged = base === value && edited.type === value.type && areEqual(edited.data, value.data);
+    const isUnchanged = !wasSent && edited.type === value.type && areEqual(edited.data, value.data);
     if (isUnchanged && (await readValue(value.key))?.revision === value.revision) return close();
     const { body, type } = request(edited);
     // The same for each attempt under one id: otherwise the node would take the retry for another request.
     ttl ??= base.expiresAt ? `&ttl=${Math.max(0.001, secondsLeft(base)).toFixed(3)}` : '';
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
     const headers = { 'Content-Type': type, 'Idempotency-Key': id, ...condition };
+    wasSent = true;
     await send('PUT', keyPath(value.key, ttl), { body, headers });
     await close();
   };

@@ -7,7 +7,7 @@ import { el, setText } from './dom.js';
 import { showEditor } from './editor.js';
 import { showHistory } from './history.js';
 import { breakLock, isSameOwner, lockOf, showLock } from './lock.js';
-import { failure, loading, run } from './message.js';
+import { conflictTitle, failure, loading, run } from './message.js';
 import { bytes, count, visible } from './text.js';
 import { expiryText, secondsLeft, ttlFields } from './ttl.js';
 import { readValue, showValue } from './value.js';
@@ -148,10 +148,10 @@ function change(value, actions, message, again, action) {
   return run(actions, message, async () => {
     await action();
     await again();
-  }, async error => {
+  }, async (error, isRetry) => {
     if (!(error instanceof RequestError) || !['condition-failed', 'no-such-key'].includes(error.type)) return false;
     await openDialog({
-      title: 'Nothing was changed',
+      title: conflictTitle(isRetry),
       content: el('p', {}, `The key has changed since you read revision ${count(value.revision)}. Look at it first.`),
       action: 'Show the current value',
       cancel: null,

@@ -7,7 +7,7 @@ import { showDiff } from './diff.js';
 import { el } from './dom.js';
 import { request } from './editor.js';
 import { itemsOf, membersOf, shortJson } from './json.js';
-import { failure, loading, run } from './message.js';
+import { conflictTitle, failure, loading, run } from './message.js';
 import { NONE, count, time, visible } from './text.js';
 import { secondsLeft } from './ttl.js';
 import { linesOf, readValue } from './value.js';
@@ -134,10 +134,10 @@ async function revert(revision, before, after, actions, message, { key, again, c
     } else await send('DELETE', keyPath(key), { headers });
     if (!before || !after) changed();
     await close();
-  }, async error => {
+  }, async (error, isRetry) => {
     if (!['condition-failed', 'no-such-key'].includes(error.type)) return false;
     await openDialog({
-      title: 'Nothing was changed',
+      title: conflictTitle(isRetry),
       content: el('p', {}, 'The key has changed since you read its history. Look at it first.'),
       action: 'Show the history',
       cancel: null,
