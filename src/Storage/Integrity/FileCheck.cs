@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace OrleansKv.Storage;
@@ -17,14 +18,22 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
 
     private readonly string _anchorPath = PathOf(folder, "IDENTITY");
 
+    /// <summary>The database's directory. RocksDB keeps it open, so no other directory can get its inode.</summary>
+    private readonly (ulong Device, ulong Inode)? _directory = DirectoryOf(folder);
+
     /// <summary>The name of the manifest at the last check.</summary>
     private string _manifest = "";
 
     /// <summary>Whether the database is no longer at its path. Safe on any thread.</summary>
     public bool IsMoved => FileIdentity.IsGoneFromPath(_anchor, _anchorPath);
 
-    /// <summary>Whether another folder has taken the place of the database. Safe on any thread.</summary>
-    public bool IsReplaced => IsMoved && Directory.Exists(StoreFolder.DatabaseIn(folder.Path));
+    /// <summary>
+    /// Whether another database has taken the place of this one. That is not so if the same directory has merely lost
+    /// the anchor file. Safe on any thread.
+    /// </summary>
+    public bool IsReplaced =>
+        IsMoved && Directory.Exists(StoreFolder.DatabaseIn(folder.Path))
+        && (File.Exists(_anchorPath) || DirectoryOf(folder) != _directory);
 
     /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
@@ -45,6 +54,10 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
 
     private static string PathOf(StoreFolder folder, string name) =>
         Path.Combine(StoreFolder.DatabaseIn(folder.Path), name);
+
+    /// <returns>Null on a system other than Linux.</returns>
+    private static (ulong Device, ulong Inode)? DirectoryOf(StoreFolder folder) =>
+        FileIdentity.Of(Encoding.UTF8.GetBytes(StoreFolder.DatabaseIn(folder.Path) + '\0'));
 
     private static bool InAnyAttempt(Func<bool> isPresent)
     {

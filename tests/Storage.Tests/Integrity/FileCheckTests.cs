@@ -119,6 +119,18 @@ public sealed class FileCheckTests : IDisposable
         }
     }
 
+    /// <summary>An embedded node opens its store again in the same process, which needs a proper close.</summary>
+    [UnixFact]
+    public void A_store_that_has_lost_only_its_identity_file_is_closed_and_opens_again()
+    {
+        using (var store = Open(_folder))
+        {
+            store.PutAll(Samples.Keys(Keys), 1, "kept");
+            File.Delete(Path.Combine(_folder.Database, "IDENTITY"));
+        }
+        AssertWhole(_folder, 1);
+    }
+
     [UnixFact]
     public void A_database_that_was_exchanged_for_its_copy_stops_the_store()
     {
@@ -130,13 +142,14 @@ public sealed class FileCheckTests : IDisposable
     }
 
     /// <summary>The operator restores a copy, and has forgotten to stop the node first.</summary>
-    [UnixTheory, InlineData(false), InlineData(true)]
-    public void Closing_does_not_change_a_copy_that_took_the_place_of_the_folder(bool isCleanStop)
+    [LinuxTheory, InlineData(false, true), InlineData(true, true), InlineData(false, false)]
+    public void Closing_does_not_change_a_copy_that_took_the_place_of_the_folder(bool isCleanStop, bool hasIdentity)
     {
         using var parked = new TempFolder();
         using var store = Open(_folder);
         store.PutAll(Samples.Keys(Keys), 1, "in the copy");
         using var copy = _folder.Copy();
+        if (!hasIdentity) File.Delete(Path.Combine(copy.Database, "IDENTITY")); // as while it is being copied
         var before = copy.Content();
         store.PutAll(Samples.Keys(Keys), 2, "later");
         store.Flush();
