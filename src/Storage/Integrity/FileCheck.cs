@@ -18,8 +18,11 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
 
     private readonly string _anchorPath = PathOf(folder, "IDENTITY");
 
-    /// <summary>The database's directory. RocksDB keeps it open, so no other directory can get its inode.</summary>
-    private readonly (ulong Device, ulong Inode)? _directory = DirectoryOf(folder);
+    /// <summary>
+    /// The inode of RocksDB's lock file, which no other file can get while RocksDB keeps it open. A handle of our own
+    /// would release that lock when it is closed.
+    /// </summary>
+    private readonly (ulong Device, ulong Inode)? _lockFile = LockFileOf(folder);
 
     /// <summary>The name of the manifest at the last check.</summary>
     private string _manifest = "";
@@ -28,12 +31,12 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     public bool IsMoved => FileIdentity.IsGoneFromPath(_anchor, _anchorPath);
 
     /// <summary>
-    /// Whether another database has taken the place of this one. That is not so if the same directory has merely lost
-    /// the anchor file. Safe on any thread.
+    /// Whether another database may have taken the place of this one, or may be arriving file by file. A missing anchor
+    /// counts as that, unless the lock file is known to be still in place. Safe on any thread.
     /// </summary>
     public bool IsReplaced =>
         IsMoved && Directory.Exists(StoreFolder.DatabaseIn(folder.Path))
-        && (File.Exists(_anchorPath) || DirectoryOf(folder) != _directory);
+        && (File.Exists(_anchorPath) || _lockFile is null || LockFileOf(folder) != _lockFile);
 
     /// <summary>Checks that the database is still at its path. Safe on any thread.</summary>
     public void ThrowIfMoved()
@@ -55,9 +58,9 @@ internal sealed class FileCheck(StoreFolder folder, RocksDatabase database) : ID
     private static string PathOf(StoreFolder folder, string name) =>
         Path.Combine(StoreFolder.DatabaseIn(folder.Path), name);
 
-    /// <returns>Null on a system other than Linux.</returns>
-    private static (ulong Device, ulong Inode)? DirectoryOf(StoreFolder folder) =>
-        FileIdentity.Of(Encoding.UTF8.GetBytes(StoreFolder.DatabaseIn(folder.Path) + '\0'));
+    /// <returns>Null if the file is missing, or on a system other than Linux.</returns>
+    private static (ulong Device, ulong Inode)? LockFileOf(StoreFolder folder) =>
+        FileIdentity.Of(Encoding.UTF8.GetBytes(PathOf(folder, "LOCK") + '\0'));
 
     private static bool InAnyAttempt(Func<bool> isPresent)
     {

@@ -120,7 +120,7 @@ public sealed class FileCheckTests : IDisposable
     }
 
     /// <summary>An embedded node opens its store again in the same process, which needs a proper close.</summary>
-    [UnixFact]
+    [LinuxFact]
     public void A_store_that_has_lost_only_its_identity_file_is_closed_and_opens_again()
     {
         using (var store = Open(_folder))
@@ -142,7 +142,7 @@ public sealed class FileCheckTests : IDisposable
     }
 
     /// <summary>The operator restores a copy, and has forgotten to stop the node first.</summary>
-    [LinuxTheory, InlineData(false, true), InlineData(true, true), InlineData(false, false)]
+    [UnixTheory, InlineData(false, true), InlineData(true, true), InlineData(false, false)]
     public void Closing_does_not_change_a_copy_that_took_the_place_of_the_folder(bool isCleanStop, bool hasIdentity)
     {
         using var parked = new TempFolder();
@@ -165,6 +165,27 @@ public sealed class FileCheckTests : IDisposable
         AssertWhole(copy, 1);
         using var original = _folder.Copy();
         AssertWhole(original, 2);
+    }
+
+    /// <summary>The operator empties the directory, and the store closes before the whole copy is in it.</summary>
+    [UnixTheory, InlineData("IDENTITY"), InlineData("IDENTITY", "LOCK")]
+    public void Closing_does_not_change_a_copy_that_is_being_moved_into_the_directory(params string[] lateFiles)
+    {
+        using var store = Open(_folder);
+        store.PutAll(Samples.Keys(Keys), 1, "in the copy");
+        store.Flush();
+        using var copy = _folder.Copy();
+        store.PutAll(Samples.Keys(Keys), 2, "later");
+        store.Flush();
+        Array.ForEach(Directory.GetFiles(_folder.Database), File.Delete);
+        foreach (var file in new DirectoryInfo(copy.Database).GetFiles().Where(file => !lateFiles.Contains(file.Name)))
+            file.MoveTo(Path.Combine(_folder.Database, file.Name));
+        var before = DatabaseFiles();
+        store.Dispose();
+        Assert.Equal(before, DatabaseFiles());
+
+        string[] DatabaseFiles() =>
+            [.. new DirectoryInfo(_folder.Database).GetFiles().Select(file => $"{file.Name}: {file.Length}").Order()];
     }
 
     /// <summary>Both jobs begin with a flush, and can be due before the store has noticed the exchange.</summary>
