@@ -422,6 +422,36 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("dialog", "An earlier attempt may have taken effect");
     }
 
+    [ChromiumFact]
+    public async Task Repeating_a_change_with_its_own_button_does_not_claim_that_nothing_was_changed()
+    {
+        await kv.OkAsync("set repeated old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/repeated");
+        await page.RunAsync(DelayTheNext("DELETE"));
+        await page.ClickAsync(".detail button", "Delete");
+        await page.ClickAsync("dialog button", "Delete");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await kv.OkAsync("del repeated");
+        await page.ClickAsync(".detail button", "Delete");
+        await page.ClickAsync("dialog button", "Delete");
+        await page.SeesAsync("dialog", "An earlier attempt may have taken effect");
+    }
+
+    [ChromiumFact]
+    public async Task Leaving_after_a_save_whose_outcome_is_unknown_warns_even_if_the_edit_was_undone()
+    {
+        await kv.OkAsync("set doubted old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/doubted");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "late");
+        await page.RunAsync(DelayTheNext("PUT"));
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await page.ReplaceAsync("textarea", "old");
+        await page.RunAsync("location.hash = '#/cluster'");
+        await page.SeesAsync("dialog", "An earlier save may have taken effect");
+    }
+
     /// <summary>A script that fails the next request with this method, and keeps it for <c>deliver()</c>.</summary>
     private static string DelayTheNext(string method) => $$"""
         const send = fetch;

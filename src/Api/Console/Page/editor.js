@@ -9,7 +9,7 @@ import { Refusal, run } from './message.js';
 import { checkJson, standardJson, syntaxError } from './syntax.js';
 import { count } from './text.js';
 import { secondsLeft, ttlFields } from './ttl.js';
-import { guardEdit, mayLeave, releaseEdit } from './unsaved.js';
+import { guardEdit, mayLeave, releaseEdit, sendEdit } from './unsaved.js';
 import { editable, readValue, showValue } from './value.js';
 
 const JSON_TYPE = 'application/json';
@@ -31,9 +31,9 @@ export function showCreation(place, prefix, created, close) {
   const create = async () => {
     const { body, type } = request(await fields.read());
     const ttl = expiry.read();
-    await send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
+    await sendEdit(() => send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
       body, headers: { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': id },
-    });
+    }));
     if (!message.isConnected) return; // the user has left, and may be editing another key
     releaseEdit();
     created(name.value);
@@ -86,7 +86,7 @@ export function showEditor(place, value, showAgain) {
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
     const headers = { 'Content-Type': type, 'Idempotency-Key': id, ...condition };
     wasSent = true;
-    await send('PUT', keyPath(value.key, ttl), { body, headers });
+    await sendEdit(() => send('PUT', keyPath(value.key, ttl), { body, headers }));
     await close();
   };
   const submit = form => run(form, message, save, async error => {

@@ -15,12 +15,15 @@ export const failure = (error, retry) => el('div', { class: 'failure', role: 'al
 /** The title for a failed condition. That of a retry may have failed because of the first attempt. */
 export const conflictTitle = isRetry => isRetry ? 'An earlier attempt may have taken effect' : 'Nothing was changed';
 
+/** The forms in which an action has failed. Any later action there counts as a retry, whichever button starts it. */
+const failedForms = new WeakSet();
+
 /**
  * Runs an action of a form, and shows a failure in `place` with a retry. The form's buttons and fields are disabled
  * meanwhile, because later input would not be sent, and would be lost when the form closes.
  * @param handle gets the error first, and whether this is a retry; returns true if it has dealt with the error.
  */
-export async function run(form, place, action, handle = () => false, isRetry = false) {
+export async function run(form, place, action, handle = () => false) {
   place.replaceChildren();
   const focused = document.activeElement;
   const controls = [...form.querySelectorAll('button, input, textarea, select')].filter(control => !control.disabled);
@@ -29,9 +32,11 @@ export async function run(form, place, action, handle = () => false, isRetry = f
   try {
     await action();
   } catch (error) {
-    const retry = () => run(form, place, action, handle, true);
     if (error instanceof Refusal) place.replaceChildren(failure(error));
-    else if (!await handle(error, isRetry)) place.replaceChildren(failure(error, retry));
+    else if (!await handle(error, failedForms.has(form))) {
+      failedForms.add(form);
+      place.replaceChildren(failure(error, () => run(form, place, action, handle)));
+    }
   } finally {
     form.removeAttribute('aria-busy');
     for (const control of controls) control.disabled = false;

@@ -3,7 +3,7 @@
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 
-/** The form that is being edited, and its initial contents; null if there is none. */
+/** The form that is being edited, its initial contents, and whether a save is in doubt; null if there is none. */
 let guarded = null;
 
 /** The open question, which is shared by everything that waits for its answer. */
@@ -12,12 +12,26 @@ let question = null;
 const contentsOf = form => JSON.stringify(
   Array.from(form.querySelectorAll('input, textarea, select'), field => [field.value, field.checked]));
 
-export const hasUnsavedEdit = () => Boolean(guarded?.form.isConnected) && contentsOf(guarded.form) !== guarded.initial;
+export const hasUnsavedEdit = () =>
+  Boolean(guarded?.form.isConnected) && (guarded.isInDoubt || contentsOf(guarded.form) !== guarded.initial);
 
 /** Counts any later difference in the fields of the form as an unsaved edit. */
 export function guardEdit(form) {
-  guarded = { form, initial: contentsOf(form) };
+  guarded = { form, initial: contentsOf(form), isInDoubt: false };
   return form;
+}
+
+/** Sends a save. It may take effect from now on, even if it fails, unless the node rejects it with a 4xx status. */
+export async function sendEdit(request) {
+  const edit = guarded ?? {};
+  const wasInDoubt = edit.isInDoubt;
+  edit.isInDoubt = true;
+  try {
+    await request();
+  } catch (error) {
+    if (error.status >= 400 && error.status < 500) edit.isInDoubt = wasInDoubt;
+    throw error;
+  }
 }
 
 /** Ends the protection, because the edit was saved or deliberately discarded. */
@@ -30,7 +44,9 @@ export async function mayLeave() {
   if (!hasUnsavedEdit()) return true;
   question ??= openDialog({
     title: 'Discard your changes?',
-    content: el('p', {}, 'Your changes have not been saved.'),
+    content: el('p', {}, guarded.isInDoubt
+      ? 'An earlier save may have taken effect, and discarding does not undo it.'
+      : 'Your changes have not been saved.'),
     action: 'Discard',
     danger: true,
     cancel: 'Keep editing',
