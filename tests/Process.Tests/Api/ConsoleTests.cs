@@ -452,6 +452,34 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("dialog", "An earlier save may have taken effect");
     }
 
+    [ChromiumFact]
+    public async Task A_rejected_save_is_not_in_doubt_but_canceling_after_a_lost_one_warns()
+    {
+        await kv.OkAsync("set rejected old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/rejected");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "new");
+        await page.RunAsync("""
+            const original = fetch;
+            window.fetch = async (path, options) => {
+              if (options.method !== 'PUT') return original(path, options);
+              window.fetch = original;
+              return Response.json({ type: 'urn:orleanskv:unavailable', detail: 'No majority.' }, { status: 503 });
+            };
+            """);
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync(".failure", "No majority");
+        await page.ClickAsync("button", "New key");
+        await page.SeesAsync("dialog", "Your changes have not been saved");
+        await page.ClickAsync("dialog button", "Keep editing");
+
+        await page.RunAsync(DelayTheNext("PUT"));
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await page.ClickAsync(".editor button", "Cancel");
+        await page.SeesAsync("dialog", "An earlier save may have taken effect");
+    }
+
     /// <summary>A script that fails the next request with this method, and keeps it for <c>deliver()</c>.</summary>
     private static string DelayTheNext(string method) => $$"""
         const send = fetch;

@@ -13,6 +13,10 @@ export class RequestError extends Error {
   }
 }
 
+/** Whether a failed attempt was definitely not applied. A proxy's 503 has no type, and proves nothing. */
+export const isRejection = error => (error.status >= 400 && error.status < 500)
+  || ([503, 507].includes(error.status) && error.type !== 'unknown');
+
 /**
  * @param options body, headers, signal; `seconds` until the request is given up, 0 for a stream.
  * @returns the Response, if its status is 2xx.
@@ -64,7 +68,7 @@ async function answer(method, path, { body, headers, signal, seconds }) {
 async function explain(response) {
   try {
     const problem = await response.json();
-    const type = String(problem.type).replace('urn:orleanskv:', '');
+    const type = String(problem.type ?? 'unknown').replace('urn:orleanskv:', '');
     return new RequestError(response.status, type, problem.detail ?? problem.title);
   } catch {
     if (response.status === 413)

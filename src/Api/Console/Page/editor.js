@@ -9,7 +9,7 @@ import { Refusal, run } from './message.js';
 import { checkJson, standardJson, syntaxError } from './syntax.js';
 import { count } from './text.js';
 import { secondsLeft, ttlFields } from './ttl.js';
-import { guardEdit, mayLeave, releaseEdit, sendEdit } from './unsaved.js';
+import { guardEdit, mayCancel, mayLeave, releaseEdit, sendEdit } from './unsaved.js';
 import { editable, readValue, showValue } from './value.js';
 
 const JSON_TYPE = 'application/json';
@@ -145,7 +145,7 @@ function form({ fields, message, label, close, changed, submit, hint }) {
     },
   }, fields, message, el('div', { class: 'actions' },
     el('button', { type: 'submit', class: 'main' }, label),
-    el('button', { type: 'button', onclick: close }, 'Cancel'),
+    el('button', { type: 'button', onclick: async () => { if (await mayCancel()) close(); } }, 'Cancel'),
     hint && el('span', { class: 'hint' }, hint))));
 }
 

@@ -51,7 +51,7 @@ export async function breakLock(key, lock, actions, message, { again, changed })
   await run(actions, message, async () => {
     if (!await tryBreak(key, lock)) await openDialog({
       title: 'This holder no longer has the lock',
-      content: el('p', {}, 'The lock is free or has another holder, so it was left alone.'),
+      content: el('p', {}, 'The lock is now free, or has another holder who keeps it.'),
       action: 'Show the lock',
       cancel: null,
     });

@@ -1,5 +1,6 @@
 // Protects an edit that is not saved yet: the page asks before it replaces the form, the browser before it unloads.
 
+import { isRejection } from './api.js';
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 
@@ -21,7 +22,7 @@ export function guardEdit(form) {
   return form;
 }
 
-/** Sends a save. It may take effect from now on, even if it fails, unless the node rejects it with a 4xx status. */
+/** Sends a save. It may take effect from now on, even if it fails, unless it is definitely rejected. */
 export async function sendEdit(request) {
   const edit = guarded ?? {};
   const wasInDoubt = edit.isInDoubt;
@@ -29,7 +30,7 @@ export async function sendEdit(request) {
   try {
     await request();
   } catch (error) {
-    if (error.status >= 400 && error.status < 500) edit.isInDoubt = wasInDoubt;
+    if (isRejection(error)) edit.isInDoubt = wasInDoubt;
     throw error;
   }
 }
@@ -56,6 +57,9 @@ export async function mayLeave() {
   if (isDiscarded && guarded) guardEdit(guarded.form);
   return isDiscarded;
 }
+
+/** Cancel is a deliberate discard, so it asks only if a save may have taken effect. */
+export const mayCancel = async () => !guarded?.isInDoubt || await mayLeave();
 
 addEventListener('beforeunload', event => {
   if (hasUnsavedEdit()) event.preventDefault();
