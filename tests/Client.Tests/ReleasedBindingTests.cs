@@ -12,6 +12,12 @@ namespace OrleansKv.Client.Tests;
 /// <summary>A program that was written against a release calls the same methods, and stores the same bytes.</summary>
 public sealed partial class ReleasedBindingTests
 {
+    /// <summary>
+    /// An overload that always counts as new. Right after a release no other is, and the test would compare nothing.
+    /// </summary>
+    private const string KnownOverload =
+        "OrleansKv.Client.PlainCalls.SetStringAsync:client,key,text,ifRevision,cancellationToken";
+
     private static readonly string[] Projects = ["Client", "Grains.Abstractions"];
     private static readonly string[] Untyped = ["default", "null", "new()"];
 
@@ -101,6 +107,7 @@ public sealed partial class ReleasedBindingTests
             .Select(line => Signature().Match(line)).Where(match => match.Success)
             .Select(match => $"{match.Groups["name"]}:" + string.Join(
                 ',', ParameterName().Matches(TypeArguments().Replace($"{match.Groups["parameters"]}", ""))))
+            .Where(signature => signature != KnownOverload)
             .ToHashSet();
         using var module = ModuleDefinition.ReadModule(PathOf(project));
         foreach (var type in module.Types.Where(type => type is { IsPublic: true, HasGenericParameters: false }))
