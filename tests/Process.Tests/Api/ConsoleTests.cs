@@ -480,6 +480,24 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("dialog", "An earlier save may have taken effect");
     }
 
+    [ChromiumFact]
+    public async Task A_proxys_503_leaves_a_save_in_doubt()
+    {
+        await kv.OkAsync("set proxied old");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/proxied");
+        await page.ClickAsync("button", "Edit");
+        await page.ReplaceAsync("textarea", "new");
+        await page.RunAsync("""
+            const original = fetch;
+            window.fetch = async (path, options) => options.method !== 'PUT' ? original(path, options)
+              : Response.json({ type: 'about:blank', title: 'Service Unavailable' }, { status: 503 });
+            """);
+        await page.ClickAsync("button", "Save");
+        await page.SeesAsync(".failure", "Service Unavailable");
+        await page.ClickAsync(".editor button", "Cancel");
+        await page.SeesAsync("dialog", "An earlier save may have taken effect");
+    }
+
     /// <summary>A script that fails the next request with this method, and keeps it for <c>deliver()</c>.</summary>
     private static string DelayTheNext(string method) => $$"""
         const send = fetch;

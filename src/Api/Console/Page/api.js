@@ -13,7 +13,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Whether a failed attempt was definitely not applied. A proxy's 503 has no type, and proves nothing. */
+/** Whether a failed attempt was definitely not applied. A proxy's 503 has none of our types, and proves nothing. */
 export const isRejection = error => (error.status >= 400 && error.status < 500)
   || ([503, 507].includes(error.status) && error.type !== 'unknown');
 
@@ -68,7 +68,7 @@ async function answer(method, path, { body, headers, signal, seconds }) {
 async function explain(response) {
   try {
     const problem = await response.json();
-    const type = String(problem.type ?? 'unknown').replace('urn:orleanskv:', '');
+    const type = /^urn:orleanskv:(.+)/.exec(problem.type)?.[1] ?? 'unknown';
     return new RequestError(response.status, type, problem.detail ?? problem.title);
   } catch {
     if (response.status === 413)
