@@ -481,7 +481,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
-    public async Task A_proxys_503_leaves_a_save_in_doubt()
+    public async Task A_503_from_a_proxy_leaves_a_save_in_doubt()
     {
         await kv.OkAsync("set proxied old");
         await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/proxied");
