@@ -389,127 +389,6 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
-    public async Task Undoing_a_save_whose_outcome_is_unknown_is_a_write()
-    {
-        await kv.OkAsync("set undone old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/undone");
-        await page.ClickAsync("button", "Edit");
-        await page.ReplaceAsync("textarea", "late");
-        await page.RunAsync(DelayTheNext("PUT"));
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync(".failure", "may have taken effect");
-        await page.ReplaceAsync("textarea", "old");
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync("button", "Edit");
-
-        await page.RunAsync("void deliver().then(response => { document.title = response.status; })");
-        await Poll.UntilAsync(
-            "the delayed save arrives", async () => (await page.EvaluateAsync("document.title")).Length == 3);
-        Assert.Equal("412", await page.EvaluateAsync("document.title"));
-    }
-
-    [ChromiumFact]
-    public async Task A_retry_whose_condition_fails_does_not_claim_that_nothing_was_changed()
-    {
-        await kv.OkAsync("set retried old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/retried");
-        await page.RunAsync(DelayTheNext("DELETE"));
-        await page.ClickAsync(".detail button", "Delete");
-        await page.ClickAsync("dialog button", "Delete");
-        await page.SeesAsync(".failure", "may have taken effect");
-        await kv.OkAsync("set retried new");
-        await page.ClickAsync(".failure button", "Try again");
-        await page.SeesAsync("dialog", "An earlier attempt may have taken effect");
-    }
-
-    [ChromiumFact]
-    public async Task Repeating_a_change_with_its_own_button_does_not_claim_that_nothing_was_changed()
-    {
-        await kv.OkAsync("set repeated old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/repeated");
-        await page.RunAsync(DelayTheNext("DELETE"));
-        await page.ClickAsync(".detail button", "Delete");
-        await page.ClickAsync("dialog button", "Delete");
-        await page.SeesAsync(".failure", "may have taken effect");
-        await kv.OkAsync("del repeated");
-        await page.ClickAsync(".detail button", "Delete");
-        await page.ClickAsync("dialog button", "Delete");
-        await page.SeesAsync("dialog", "An earlier attempt may have taken effect");
-    }
-
-    [ChromiumFact]
-    public async Task Leaving_after_a_save_whose_outcome_is_unknown_warns_even_if_the_edit_was_undone()
-    {
-        await kv.OkAsync("set doubted old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/doubted");
-        await page.ClickAsync("button", "Edit");
-        await page.ReplaceAsync("textarea", "late");
-        await page.RunAsync(DelayTheNext("PUT"));
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync(".failure", "may have taken effect");
-        await page.ReplaceAsync("textarea", "old");
-        await page.RunAsync("location.hash = '#/cluster'");
-        await page.SeesAsync("dialog", "An earlier save may have taken effect");
-    }
-
-    [ChromiumFact]
-    public async Task A_rejected_save_is_not_in_doubt_but_canceling_after_a_lost_one_warns()
-    {
-        await kv.OkAsync("set rejected old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/rejected");
-        await page.ClickAsync("button", "Edit");
-        await page.ReplaceAsync("textarea", "new");
-        await page.RunAsync("""
-            const original = fetch;
-            window.fetch = async (path, options) => {
-              if (options.method !== 'PUT') return original(path, options);
-              window.fetch = original;
-              return Response.json({ type: 'urn:orleanskv:unavailable', detail: 'No majority.' }, { status: 503 });
-            };
-            """);
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync(".failure", "No majority");
-        await page.ClickAsync("button", "New key");
-        await page.SeesAsync("dialog", "Your changes have not been saved");
-        await page.ClickAsync("dialog button", "Keep editing");
-
-        await page.RunAsync(DelayTheNext("PUT"));
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync(".failure", "may have taken effect");
-        await page.ClickAsync(".editor button", "Cancel");
-        await page.SeesAsync("dialog", "An earlier save may have taken effect");
-    }
-
-    [ChromiumFact]
-    public async Task A_503_from_a_proxy_leaves_a_save_in_doubt()
-    {
-        await kv.OkAsync("set proxied old");
-        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/proxied");
-        await page.ClickAsync("button", "Edit");
-        await page.ReplaceAsync("textarea", "new");
-        await page.RunAsync("""
-            const original = fetch;
-            window.fetch = async (path, options) => options.method !== 'PUT' ? original(path, options)
-              : Response.json({ type: 'about:blank', title: 'Service Unavailable' }, { status: 503 });
-            """);
-        await page.ClickAsync("button", "Save");
-        await page.SeesAsync(".failure", "Service Unavailable");
-        await page.ClickAsync(".editor button", "Cancel");
-        await page.SeesAsync("dialog", "An earlier save may have taken effect");
-    }
-
-    /// <summary>A script that fails the next request with this method, and keeps it for <c>deliver()</c>.</summary>
-    private static string DelayTheNext(string method) => $$"""
-        const send = fetch;
-        window.fetch = async (path, options) => {
-          if (options.method !== '{{method}}') return send(path, options);
-          window.fetch = send;
-          window.deliver = () => send(path, { ...options, signal: null });
-          throw new TypeError('The request is delayed.');
-        };
-        """;
-
-    [ChromiumFact]
     public async Task The_tree_explains_why_a_key_is_larger_than_its_value()
     {
         await kv.OkAsync("history keep sized/ --count 5");
@@ -743,7 +622,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("#nodes b", node);
     }
 
-    private static async Task CreateAsync(Browser page, string key, string json)
+    internal static async Task CreateAsync(Browser page, string key, string json)
     {
         await page.ClickAsync("button", "New key");
         await page.ClickAsync("input[name=key]");

@@ -31,11 +31,34 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
   }
   for (;;) {
     const sent = authorization();
-    const response = await answer(method, path, { body, headers: { ...headers, ...sent }, signal, seconds });
+    const age = ageHeader(headers);
+    const response = await answer(method, path, { body, headers: { ...headers, ...age, ...sent }, signal, seconds });
     if (response.ok) return response;
     const error = await explain(response);
+    // After a rejected first attempt, the next one is a first attempt again.
+    if (!age && isRejection(error)) firstAttempts.delete(headers['Idempotency-Key']);
     if (response.status !== 401 || !await signIn(error.message, sent.Authorization)) throw error;
   }
+}
+
+/** When each id was first sent, by the monotonic clock and by the time of day. */
+const firstAttempts = new Map();
+
+/**
+ * The header that lets a node refuse a retry whose first attempt it has forgotten. A change that is conditional on a
+ * revision needs none, because it cannot succeed twice.
+ * @returns null unless the request is a retry that needs it.
+ */
+function ageHeader({ 'Idempotency-Key': id, 'If-Match': revision }) {
+  if (!id || revision) return null;
+  const first = firstAttempts.get(id);
+  if (!first) {
+    firstAttempts.set(id, { monotonic: performance.now(), timeOfDay: Date.now() });
+    return null;
+  }
+  // The monotonic clock may stop while the machine sleeps, and the time of day may be set back.
+  const milliseconds = Math.max(1, performance.now() - first.monotonic, Date.now() - first.timeOfDay);
+  return { 'Idempotency-Age': (milliseconds / 1000).toFixed(3) };
 }
 
 /** The path of a key: as a parameter, because browsers and proxies fold a path such as a/../b. */

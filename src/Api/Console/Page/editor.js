@@ -38,11 +38,14 @@ export function showCreation(place, prefix, created, close) {
     releaseEdit();
     created(name.value);
   };
-  const exists = error => {
+  const exists = (error, isRetry) => {
     if (error.type !== 'condition-failed') return false;
-    message.replaceChildren(el('div', { class: 'failure', role: 'alert' },
-      el('p', {}, 'This key already exists. ', el('a', { href: keyAddress(name.value) }, 'Show it'),
-        ', or choose another name.')));
+    const show = el('a', { href: keyAddress(name.value) }, 'Show it');
+    const advice = isRetry
+      ? ['Your earlier attempt may have created it. ', show, '.']
+      : [show, ', or choose another name.'];
+    message.replaceChildren(
+      el('div', { class: 'failure', role: 'alert' }, el('p', {}, 'This key already exists. ', ...advice)));
     return true;
   };
   const back = async event => {

@@ -1,5 +1,6 @@
 // What an action or a part of the page says while it works and when it fails.
 
+import { isRejection } from './api.js';
 import { el } from './dom.js';
 
 /** Input that the page does not send: it has to be corrected, not tried again. */
@@ -12,11 +13,13 @@ export const failure = (error, retry) => el('div', { class: 'failure', role: 'al
   el('p', {}, error.message),
   retry && el('button', { type: 'button', onclick: retry }, 'Try again'));
 
-/** The title for a failed condition. That of a retry may have failed because of the first attempt. */
-export const conflictTitle = isRetry => isRetry ? 'An earlier attempt may have taken effect' : 'Nothing was changed';
+const EARLIER_ATTEMPT = 'An earlier attempt may have taken effect';
 
-/** The forms in which an action has failed. Any later action there counts as a retry, whichever button starts it. */
-const failedForms = new WeakSet();
+/** The title for a failed condition. That of a retry may have failed because of the first attempt. */
+export const conflictTitle = isRetry => isRetry ? EARLIER_ATTEMPT : 'Nothing was changed';
+
+/** The forms with an action whose outcome is unknown. Any later action there is a retry, whichever button starts it. */
+const formsInDoubt = new WeakSet();
 
 /**
  * Runs an action of a form, and shows a failure in `place` with a retry. The form's buttons and fields are disabled
@@ -32,10 +35,13 @@ export async function run(form, place, action, handle = () => false) {
   try {
     await action();
   } catch (error) {
+    const isRetry = formsInDoubt.has(form);
     if (error instanceof Refusal) place.replaceChildren(failure(error));
-    else if (!await handle(error, failedForms.has(form))) {
-      failedForms.add(form);
-      place.replaceChildren(failure(error, () => run(form, place, action, handle)));
+    else if (!await handle(error, isRetry)) {
+      if (!isRejection(error)) formsInDoubt.add(form);
+      else if (isRetry) error.message += ` ${EARLIER_ATTEMPT}.`;
+      const retry = error.type === 'outcome-forgotten' ? null : () => run(form, place, action, handle);
+      place.replaceChildren(failure(error, retry));
     }
   } finally {
     form.removeAttribute('aria-busy');
