@@ -117,6 +117,53 @@ public sealed class ConsoleRetryTests(CommandLine kv) : IClassFixture<CommandLin
         await page.ReplaceAsync("textarea", "second");
         await page.ClickAsync("button", "Create");
         await page.SeesAsync(".failure", "Your earlier attempt may have created it. Show it.");
+
+        await kv.OkAsync("set foreign theirs");
+        await page.ReplaceAsync("input[name=key]", "foreign");
+        await page.ClickAsync("button", "Create");
+        await page.SeesAsync(".failure", "Show it, or choose another name.");
+    }
+
+    [ChromiumFact]
+    public async Task The_same_request_is_a_retry_whatever_was_typed_in_between()
+    {
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
+        await page.RunAsync(DelayTheNext("PUT"));
+        await ConsoleTests.CreateAsync(page, "consumed", "once");
+        await page.SeesAsync(".failure", "may have taken effect");
+        await DeliverAsync(page, expectedStatus: "201");
+        await kv.OkAsync("del consumed");
+
+        await page.ReplaceAsync("textarea", "twice");
+        await page.ReplaceAsync("textarea", "once");
+        await page.ClickAsync(".failure button", "Try again");
+        await page.SeesAsync("h1.key", "consumed");
+        Assert.Equal(2, (await kv.RunAsync("get consumed")).Code);
+    }
+
+    [ChromiumFact]
+    public async Task Repeating_a_revert_with_its_own_button_does_not_create_the_key_again()
+    {
+        await kv.OkAsync("history keep reverted --count 5");
+        await kv.OkAsync("set reverted old");
+        await kv.OkAsync("del reverted");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/reverted");
+        await page.ClickAsync(".detail button", "History");
+        await page.RunAsync(DelayTheNext("PUT"));
+        await RevertAsync();
+        await page.SeesAsync(".failure", "may have taken effect");
+        await DeliverAsync(page, expectedStatus: "201");
+        await kv.OkAsync("del reverted");
+
+        await RevertAsync();
+        await page.SeesAsync(".detail", "There is no such key.");
+        Assert.Equal(2, (await kv.RunAsync("get reverted")).Code);
+
+        async Task RevertAsync()
+        {
+            await page.ClickAsync("button", "Revert to revision");
+            await page.ClickAsync("dialog button", "Revert");
+        }
     }
 
     [ChromiumFact]

@@ -1,7 +1,7 @@
 // Creates and edits a value. A change is made only to the revision that the user has seen.
 
 import { heading, keyAddress } from './address.js';
-import { RequestError, keyPath, newId, send } from './api.js';
+import { RequestError, isRejection, keyPath, newId, send } from './api.js';
 import { collectionError } from './collection.js';
 import { el } from './dom.js';
 import { jsonError } from './json.js';
@@ -27,21 +27,29 @@ export function showCreation(place, prefix, created, close) {
     name: 'key', required: true, value: prefix, autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false',
   });
   const message = el('div');
-  let id = newId();
+  const namesInDoubt = new Set();
+  let last = null; // sending the same request again is a retry, whatever was typed in between
   const create = async () => {
-    const { body, type } = request(await fields.read());
+    const edited = await fields.read();
+    const { body, type } = request(edited);
     const ttl = expiry.read();
-    await sendEdit(() => send('PUT', keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`), {
-      body, headers: { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': id },
-    }));
+    const path = keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`);
+    if (last?.path !== path || !isSameValue(last.edited, edited)) last = { id: newId(), path, edited };
+    const headers = { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': last.id };
+    try {
+      await sendEdit(() => send('PUT', path, { body, headers }));
+    } catch (error) {
+      if (!isRejection(error)) namesInDoubt.add(name.value);
+      throw error;
+    }
     if (!message.isConnected) return; // the user has left, and may be editing another key
     releaseEdit();
     created(name.value);
   };
-  const exists = (error, isRetry) => {
+  const exists = error => {
     if (error.type !== 'condition-failed') return false;
     const show = el('a', { href: keyAddress(name.value) }, 'Show it');
-    const advice = isRetry
+    const advice = namesInDoubt.has(name.value)
       ? ['Your earlier attempt may have created it. ', show, '.']
       : [show, ', or choose another name.'];
     message.replaceChildren(
@@ -62,7 +70,6 @@ export function showCreation(place, prefix, created, close) {
     form({
       fields: [el('label', { class: 'field' }, 'Key', name), ...fields.elements, expiry.element],
       message, label: 'Create', close,
-      changed: () => { id = newId(); },
       submit: form => run(form, message, create, exists),
     }));
   name.focus();
@@ -77,19 +84,23 @@ export function showEditor(place, value, showAgain) {
   };
   const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');
-  let [base, id, ttl] = [value, newId(), null];
+  let base = value;
+  let last = null; // sending the same request again is a retry, whatever was typed in between
   let wasSent = false; // such an edit may still take effect, so undoing it needs a write
   const save = async () => {
     const edited = await fields.read();
-    const isUnchanged = !wasSent && edited.type === value.type && areEqual(edited.data, value.data);
+    const isUnchanged = !wasSent && isSameValue(edited, value);
     if (isUnchanged && (await readValue(value.key))?.revision === value.revision) return close();
     const { body, type } = request(edited);
-    // The same for each attempt under one id: otherwise the node would take the retry for another request.
-    ttl ??= base.expiresAt ? `&ttl=${Math.max(0.001, secondsLeft(base)).toFixed(3)}` : '';
+    if (!last || !isSameValue(last.edited, edited)) {
+      // The TTL is the same for each attempt under one id: otherwise the node would take the retry for another request.
+      const ttl = base.expiresAt ? `&ttl=${Math.max(0.001, secondsLeft(base)).toFixed(3)}` : '';
+      last = { id: newId(), path: keyPath(value.key, ttl), edited };
+    }
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
-    const headers = { 'Content-Type': type, 'Idempotency-Key': id, ...condition };
+    const headers = { 'Content-Type': type, 'Idempotency-Key': last.id, ...condition };
     wasSent = true;
-    await sendEdit(() => send('PUT', keyPath(value.key, ttl), { body, headers }));
+    await sendEdit(() => send('PUT', last.path, { body, headers }));
     await close();
   };
   const submit = form => run(form, message, save, async error => {
@@ -97,7 +108,7 @@ export function showEditor(place, value, showAgain) {
     const current = await readValue(value.key).catch(() => undefined);
     if (current === undefined) return false; // the user must still learn that nothing was saved
     message.replaceChildren(conflict(base, current, close, () => {
-      [base, id, ttl] = [current ?? { revision: null }, newId(), null];
+      [base, last] = [current ?? { revision: null }, null];
       submit(form);
     }));
     message.firstChild.scrollIntoView({ block: 'nearest' });
@@ -105,7 +116,7 @@ export function showEditor(place, value, showAgain) {
   });
   place.turn = {};
   place.replaceChildren(heading(value.key), form({
-    fields: fields.elements, message, label: 'Save', close, changed: () => { [id, ttl] = [newId(), null]; }, submit,
+    fields: fields.elements, message, label: 'Save', close, submit,
     hint: `Saved only if the key is still at revision ${count(value.revision)}.`
       + (value.expiresAt ? ' Its expiry is kept.' : ''),
   }));
@@ -122,7 +133,8 @@ export function request({ data, type }) {
   return { body: new Blob(isJson(type) ? ['{"value":', data, '}'] : [data]), type };
 }
 
-const areEqual = (one, other) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+const isSameValue = (one, other) => one.type === other.type && one.data.length === other.data.length
+  && one.data.every((byte, at) => byte === other.data[at]);
 
 /** Shows what the other writer has stored, so that the user can choose. */
 function conflict(base, current, discard, overwrite) {
@@ -138,10 +150,9 @@ function conflict(base, current, discard, overwrite) {
         current ? 'Replace it with mine' : 'Create it with my value')));
 }
 
-function form({ fields, message, label, close, changed, submit, hint }) {
+function form({ fields, message, label, close, submit, hint }) {
   return guardEdit(el('form', {
     class: 'editor',
-    oninput: changed,
     onsubmit: event => { event.preventDefault(); submit(event.currentTarget); },
     onkeydown: event => {
       if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();

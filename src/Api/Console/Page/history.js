@@ -109,14 +109,15 @@ function revertAction(revision, before, after, context) {
         : null;
   if (why) return [el('p', { class: 'hint' }, why)];
   const message = el('div');
+  const id = newId(); // a second click is a retry
   const actions = el('div', { class: 'actions' }, el('button', {
-    class: 'main', onclick: () => revert(revision, before, after, actions, message, context),
+    class: 'main', onclick: () => revert(id, revision, before, after, actions, message, context),
   }, `Revert to revision ${count(revision)}`));
   return [actions, message];
 }
 
 /** Replaces what the user sees, and nothing newer. */
-async function revert(revision, before, after, actions, message, { key, again, close, changed }) {
+async function revert(id, revision, before, after, actions, message, { key, again, close, changed }) {
   const isConfirmed = await openDialog({
     title: `Revert to revision ${count(revision)}?`,
     content: [el('p', {}, el('bdi', { class: 'key' }, visible(key))),
@@ -125,7 +126,7 @@ async function revert(revision, before, after, actions, message, { key, again, c
   });
   if (!isConfirmed) return;
   const unchanged = after ? { 'If-Match': `"${after.revision}"` } : { 'If-None-Match': '*' };
-  const headers = { ...unchanged, 'Idempotency-Key': newId() };
+  const headers = { ...unchanged, 'Idempotency-Key': id };
   await run(actions, message, async () => {
     if (before) {
       const { body, type } = request(before);
