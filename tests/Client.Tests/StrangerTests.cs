@@ -59,7 +59,7 @@ public sealed class StrangerTests
         }
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [MemberData(nameof(Answers))]
     public async Task A_change_that_no_node_answered_is_unknown_and_a_clear_is_sent_once(
         int status, string type, string body)

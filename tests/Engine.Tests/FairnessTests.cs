@@ -19,7 +19,7 @@ public sealed class FairnessTests : IDisposable
 
     public void Dispose() => _admission.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Two_thousand_listings_are_served_in_order_and_leave_room_for_gets()
     {
         var burst = ListMany(2000);

@@ -99,7 +99,7 @@ public class Refusals
         Assert.Empty(terminal.Error.ToString());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_refusal_names_its_node_once()
     {
         await using var cluster = await ApiCluster.StartAsync(2);

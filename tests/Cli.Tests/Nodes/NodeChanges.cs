@@ -93,7 +93,7 @@ public sealed class NodeChanges : IAsyncLifetime
     }
 
     /// <summary>The remaining voters do not answer. Releases before 1.0 do not say what those have stored.</summary>
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(true, 0), InlineData(false, 5), InlineData(null, 5)]
     public async Task A_removed_node_is_dismissed_only_once_the_voters_know_of_it(bool? confirmed, int code)
     {

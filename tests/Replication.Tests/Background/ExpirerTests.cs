@@ -59,7 +59,7 @@ public sealed class ExpirerTests : IAsyncLifetime
         await Poll.UntilAsync("all are deleted", () => Enumerable.Range(0, 30).All(i => IsDeletedEverywhere($"k{i}")));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task More_keys_than_fit_in_memory_still_expire()
     {
         using var bench = new Background.ThreeReplicas();

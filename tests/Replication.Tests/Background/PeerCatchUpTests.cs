@@ -50,7 +50,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         Assert.Equal(0, _catchUp.Lag);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_differences_that_censuses_reveal_are_fetched_one_page_at_a_time()
     {
         const int Common = 4200; // with fewer rows, a scan would be cheaper than the comparison (rule R160)

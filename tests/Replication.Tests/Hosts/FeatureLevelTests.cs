@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Hosts;
 /// <remarks>docs/internals/protocol/versions.md, R59 and R146.</remarks>
 public sealed class FeatureLevelTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Two_of_three_older_disks_serve_once_both_run_this_release()
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");

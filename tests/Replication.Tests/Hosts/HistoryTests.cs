@@ -187,7 +187,7 @@ public sealed class HistoryTests : IAsyncLifetime
         Assert.IsType<WriteResult.Committed>((await waiting.Soon()).Result);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
+    [Theory, Trait("Tier", "2"), InlineData(false), InlineData(true)]
     public async Task A_take_and_a_count_read_no_deleted_key_that_keeps_a_history(bool descending)
     {
         const int Deleted = 300;

@@ -105,7 +105,7 @@ public sealed class ThreeHostsTests
 
     /// <summary>One key has a tombstone, one a proposer with a term, one is new; a replica misses the clear.</summary>
     /// <remarks>docs/internals/protocol/deletion.md, rule R42.</remarks>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task After_a_clear_with_a_floor_every_revision_is_above_it_whichever_two_replicas_answer()
     {
         const long Floor = 5000;

@@ -18,7 +18,7 @@ public sealed class InterruptedClearTests
         Push,
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(Carrier.Change), InlineData(Carrier.Transaction), InlineData(Carrier.Push)]
     public async Task The_wait_for_an_interrupted_clear_counts_in_the_age_of_a_retry(Carrier carrier)
     {
