@@ -1,3 +1,6 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+
 namespace OrleansKv.Processes;
 
 /// <summary>What the console sends and says after a change whose outcome is unknown.</summary>
@@ -90,6 +93,41 @@ public sealed class ConsoleRetryTests(CommandLine kv) : IClassFixture<CommandLin
     }
 
     [ChromiumFact]
+    public async Task A_sign_in_page_or_a_redirect_is_not_taken_for_a_successful_save()
+    {
+        // A proxy that wants the user to sign in again: the first save gets a page, and the second a redirect.
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        await using var proxy = builder.Build();
+        using var node = new HttpClient { BaseAddress = new Uri(ConsoleOf("A")) };
+        var saves = 0;
+        proxy.Run(async context =>
+        {
+            if (context.Request.Method == "PUT")
+            {
+                if (Interlocked.Increment(ref saves) == 1) context.Response.ContentType = "text/html";
+                else (context.Response.StatusCode, context.Response.Headers.Location) = (303, "/_/cluster");
+                return;
+            }
+            using var response = await node.GetAsync(context.Request.Path + context.Request.QueryString);
+            context.Response.StatusCode = (int)response.StatusCode;
+            context.Response.ContentType = response.Content.Headers.ContentType?.ToString();
+            context.Response.Headers.ETag = response.Headers.ETag?.ToString();
+            await response.Content.CopyToAsync(context.Response.Body);
+        });
+        await proxy.StartAsync();
+
+        await using var page = await EditAsync("signed-out", "new", $"{proxy.Urls.Single()}/_/ui");
+        for (var attempt = 1; attempt <= 2; attempt++)
+        {
+            await page.ClickAsync("button", "Save");
+            await Poll.UntilAsync("the proxy has the save", () => Volatile.Read(ref saves) == attempt);
+            await page.SeesAsync(".failure", "A proxy answered instead of the node");
+            await page.SeesAsync("textarea", "new");
+        }
+    }
+
+    [ChromiumFact]
     public async Task A_retry_does_not_create_a_key_again_after_the_store_has_forgotten_the_first_attempt()
     {
         await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys");
@@ -155,6 +193,7 @@ public sealed class ConsoleRetryTests(CommandLine kv) : IClassFixture<CommandLin
         await DeliverAsync(page, expectedStatus: "201");
         await kv.OkAsync("del reverted");
 
+        await page.ClickAsync(".revisions button", "Compare");
         await RevertAsync();
         await page.SeesAsync(".detail", "There is no such key.");
         Assert.Equal(2, (await kv.RunAsync("get reverted")).Code);
@@ -179,10 +218,10 @@ public sealed class ConsoleRetryTests(CommandLine kv) : IClassFixture<CommandLin
     }
 
     /// <summary>Stores "old" under a key, and types another value into its editor.</summary>
-    private async Task<Browser> EditAsync(string key, string value)
+    private async Task<Browser> EditAsync(string key, string value, string? console = null)
     {
         await kv.OkAsync($"set {key} old");
-        var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/{key}");
+        var page = await Browser.OpenAsync($"{console ?? ConsoleOf("A")}#/keys/{key}");
         try
         {
             await page.ClickAsync("button", "Edit");

@@ -33,6 +33,8 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
     const sent = authorization();
     const age = ageHeader(headers);
     const response = await answer(method, path, { body, headers: { ...headers, ...age, ...sent }, signal, seconds });
+    if (!isRead(method) && isFromProxy(response))
+      throw unknownOutcome('A proxy answered instead of the node; you may have to sign in, in another tab.', headers);
     if (response.ok) return response;
     const error = await explain(response);
     // After a rejected first attempt, the next one is a first attempt again.
@@ -71,21 +73,32 @@ export const newId = () =>
 async function answer(method, path, { body, headers, signal, seconds }) {
   const limits = [signal, seconds > 0 && AbortSignal.timeout(seconds * 1000)].filter(Boolean);
   try {
-    const response = await fetch(path, { method, body, headers, signal: AbortSignal.any(limits), cache: 'no-store' });
-    if (seconds === 0) return response;
+    const redirect = isRead(method) ? 'follow' : 'manual';
+    const response = await fetch(
+      path, { method, body, headers, redirect, signal: AbortSignal.any(limits), cache: 'no-store' });
+    if (seconds === 0 || response.type === 'opaqueredirect') return response;
     // Read here, so that a connection that breaks in the middle is the same error as one that was never made.
     const data = await response.arrayBuffer();
     return new Response(data.byteLength > 0 ? data : null, response);
   } catch (error) {
     if (signal?.aborted) throw error;
     const what = error.name === 'TimeoutError' ? `did not answer within ${seconds} s` : 'cannot be reached';
-    const isRead = method === 'GET' || method === 'HEAD';
-    if (isRead) throw new RequestError(0, 'no-answer', `The node ${what}.`);
-    const retry = 'Idempotency-Key' in headers
-      ? 'A retry does not apply it twice.'
-      : 'It may also take effect later, even after a retry.';
-    throw new RequestError(0, 'outcome-unknown', `The node ${what}. The change may have taken effect. ${retry}`);
+    if (isRead(method)) throw new RequestError(0, 'no-answer', `The node ${what}.`);
+    throw unknownOutcome(`The node ${what}.`, headers);
   }
+}
+
+const isRead = method => method === 'GET' || method === 'HEAD';
+
+/** Whether a proxy, such as a sign-in page, answered a change. A node never redirects one, or answers it with HTML. */
+const isFromProxy = response => response.type === 'opaqueredirect'
+  || (response.ok && /^text\/html/i.test(response.headers.get('Content-Type') ?? ''));
+
+function unknownOutcome(reason, headers) {
+  const retry = 'Idempotency-Key' in headers
+    ? 'A retry does not apply it twice.'
+    : 'It may also take effect later, even after a retry.';
+  return new RequestError(0, 'outcome-unknown', `${reason} The change may have taken effect. ${retry}`);
 }
 
 async function explain(response) {

@@ -30,7 +30,7 @@ export async function showHistory(place, key, back, changed) {
     content);
   show(loading('Reading …'));
   try {
-    show(list(await readHistory(key), { key, again, close, changed }));
+    show(list(await readHistory(key), { key, again, close, changed, reverts: new Map() }));
   } catch (error) {
     show(failure(error, again));
   }
@@ -108,11 +108,14 @@ function revertAction(revision, before, after, context) {
       : before?.type === LARGE_STATE ? 'A large grain state can be brought back only from a backup.'
         : null;
   if (why) return [el('p', { class: 'hint' }, why)];
+  // A second click is a retry, even after another comparison, so each revision keeps its button and its id.
+  if (context.reverts.has(revision)) return context.reverts.get(revision);
   const message = el('div');
-  const id = newId(); // a second click is a retry
+  const id = newId();
   const actions = el('div', { class: 'actions' }, el('button', {
     class: 'main', onclick: () => revert(id, revision, before, after, actions, message, context),
   }, `Revert to revision ${count(revision)}`));
+  context.reverts.set(revision, [actions, message]);
   return [actions, message];
 }
 
