@@ -65,6 +65,21 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     }
 
     [ChromiumFact]
+    public async Task A_value_that_has_expired_since_it_was_shown_is_not_reverted_to()
+    {
+        await kv.OkAsync("history keep lapsed --count 5");
+        await kv.OkAsync("set lapsed brief --ttl 3600");
+        await kv.OkAsync("set lapsed lasting");
+        await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/lapsed");
+        await page.ClickAsync(".detail button", "History");
+        await page.ClickAsync("button", "Revert to revision");
+        await page.RunAsync("const now = Date.now; Date.now = () => now() + 2 * 3_600_000;");
+        await page.ClickAsync("dialog button", "Revert");
+        await page.SeesAsync(".failure", "This value has expired");
+        Assert.Equal("lasting", await kv.OkAsync("get lapsed"));
+    }
+
+    [ChromiumFact]
     public async Task A_history_fits_a_phone_and_shows_only_the_changed_lines_of_a_long_value()
     {
         var middle = string.Join('\n', Enumerable.Range(0, 2200));

@@ -7,13 +7,14 @@ import { showDiff } from './diff.js';
 import { el } from './dom.js';
 import { request } from './editor.js';
 import { itemsOf, membersOf, shortJson } from './json.js';
-import { conflictTitle, failure, loading, run } from './message.js';
+import { Refusal, conflictTitle, failure, loading, run } from './message.js';
 import { NONE, count, time, visible } from './text.js';
 import { secondsLeft } from './ttl.js';
 import { linesOf, readValue } from './value.js';
 
 const PREVIEW = 80;
 const WORDS = { put: 'Set', delete: 'Deleted', expire: 'Expired' };
+const EXPIRED = 'This value has expired, so it cannot be brought back.';
 
 /** Its chunks are other keys, which a revert would not bring back. */
 const LARGE_STATE = 'application/vnd.orleanskv.state';
@@ -104,7 +105,7 @@ async function compare(place, old, current, context) {
 /** @param before, after the old and the current value; null for a deletion. */
 function revertAction(revision, before, after, context) {
   const why = !before && !after ? 'The key is deleted now, as it was then.'
-    : before?.expiresAt && secondsLeft(before) <= 0 ? 'This value has expired, so it cannot be brought back.'
+    : hasExpired(before) ? EXPIRED
       : before?.type === LARGE_STATE ? 'A large grain state can be brought back only from a backup.'
         : null;
   if (why) return [el('p', { class: 'hint' }, why)];
@@ -119,6 +120,10 @@ function revertAction(revision, before, after, context) {
   return [actions, message];
 }
 
+/** The time of day counts too, because the monotonic clock may stop while the machine sleeps. */
+const hasExpired = value => Boolean(value?.expiresAt)
+  && (secondsLeft(value) <= 0 || value.expiresAt - value.nodeTime <= Date.now() - value.readAtTimeOfDay);
+
 /** Replaces what the user sees, and nothing newer. */
 async function revert(id, revision, before, after, actions, message, { key, again, close, changed }) {
   const isConfirmed = await openDialog({
@@ -131,6 +136,7 @@ async function revert(id, revision, before, after, actions, message, { key, agai
   const unchanged = after ? { 'If-Match': `"${after.revision}"` } : { 'If-None-Match': '*' };
   const headers = { ...unchanged, 'Idempotency-Key': id };
   await run(actions, message, async () => {
+    if (hasExpired(before)) throw new Refusal(EXPIRED); // storing it now would delete the key
     if (before) {
       const { body, type } = request(before);
       const expiry = before.expiresAt ? `&expiresAt=${before.expiresAt.toISOString()}` : '';

@@ -36,13 +36,12 @@ export async function run(form, place, action, handle = () => false) {
     await action();
   } catch (error) {
     const isRetry = formsInDoubt.has(form);
-    if (error instanceof Refusal) place.replaceChildren(failure(error));
-    else if (!await handle(error, isRetry)) {
-      if (!isRejection(error)) formsInDoubt.add(form);
-      else if (isRetry) error.message += ` ${EARLIER_ATTEMPT}.`;
-      const retry = error.type === 'outcome-forgotten' ? null : () => run(form, place, action, handle);
-      place.replaceChildren(failure(error, retry));
-    }
+    const isRefusal = error instanceof Refusal;
+    if (!isRefusal && await handle(error, isRetry)) return;
+    if (!isRefusal && !isRejection(error)) formsInDoubt.add(form);
+    else if (isRetry) error.message += ` ${EARLIER_ATTEMPT}.`;
+    const mayRetry = !isRefusal && error.type !== 'outcome-forgotten';
+    place.replaceChildren(failure(error, mayRetry && (() => run(form, place, action, handle))));
   } finally {
     form.removeAttribute('aria-busy');
     for (const control of controls) control.disabled = false;

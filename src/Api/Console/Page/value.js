@@ -35,6 +35,7 @@ export async function readValue(key, signal, revision = 0) {
     expiresAt: expires && new Date(expires),
     nodeTime: new Date(response.headers.get('Date')),
     readAt: performance.now(),
+    readAtTimeOfDay: Date.now(),
   };
 }
 
