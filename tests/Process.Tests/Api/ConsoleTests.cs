@@ -73,8 +73,18 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await using var page = await Browser.OpenAsync($"{ConsoleOf("A")}#/keys/lapsed");
         await page.ClickAsync(".detail button", "History");
         await page.ClickAsync("button", "Revert to revision");
-        await page.RunAsync("const now = Date.now; Date.now = () => now() + 2 * 3_600_000;");
+        // The node asks for a token, and the user takes two hours to find it.
+        await page.RunAsync("""
+            const [send, now] = [fetch, Date.now];
+            window.fetch = async (path, options) => {
+              if (options.method !== 'PUT') return send(path, options);
+              [window.fetch, Date.now] = [send, () => now() + 2 * 3_600_000];
+              return Response.json({ type: 'urn:orleanskv:unauthorized' }, { status: 401 });
+            };
+            """);
         await page.ClickAsync("dialog button", "Revert");
+        await page.ReplaceAsync("input[name=token]", "token");
+        await page.ClickAsync("dialog button", "Sign in");
         await page.SeesAsync(".failure", "This value has expired");
         Assert.Equal("lasting", await kv.OkAsync("get lapsed"));
     }

@@ -18,11 +18,12 @@ export const isRejection = error => (error.status >= 400 && error.status < 500)
   || ([503, 507].includes(error.status) && error.type !== 'unknown');
 
 /**
- * @param options body, headers, signal; `seconds` until the request is given up, 0 for a stream.
+ * @param options body, headers, signal; `seconds` until the request is given up, 0 for a stream; `check` may throw
+ *   before each attempt, which matters after the user has been asked to sign in.
  * @returns the Response, if its status is 2xx.
  * @throws {RequestError}
  */
-export async function send(method, path, { body, headers = {}, signal, seconds = 15 } = {}) {
+export async function send(method, path, { body, headers = {}, signal, seconds = 15, check } = {}) {
   if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path)) {
     // With a name such as a/../b, the browser or a proxy would turn the path into that of other keys.
     if (!/^\w[\w.-]*$/.test(application))
@@ -30,6 +31,7 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
     path = `/_/apps/${application}${path}`;
   }
   for (;;) {
+    check?.();
     const sent = authorization();
     const age = ageHeader(headers);
     const response = await answer(method, path, { body, headers: { ...headers, ...age, ...sent }, signal, seconds });

@@ -104,13 +104,13 @@ async function compare(place, old, current, context) {
 
 /** @param before, after the old and the current value; null for a deletion. */
 function revertAction(revision, before, after, context) {
+  // A second click is a retry, even after another comparison, so each revision keeps its button and its id.
+  if (context.reverts.has(revision)) return context.reverts.get(revision);
   const why = !before && !after ? 'The key is deleted now, as it was then.'
     : hasExpired(before) ? EXPIRED
       : before?.type === LARGE_STATE ? 'A large grain state can be brought back only from a backup.'
         : null;
   if (why) return [el('p', { class: 'hint' }, why)];
-  // A second click is a retry, even after another comparison, so each revision keeps its button and its id.
-  if (context.reverts.has(revision)) return context.reverts.get(revision);
   const message = el('div');
   const id = newId();
   const actions = el('div', { class: 'actions' }, el('button', {
@@ -136,11 +136,12 @@ async function revert(id, revision, before, after, actions, message, { key, agai
   const unchanged = after ? { 'If-Match': `"${after.revision}"` } : { 'If-None-Match': '*' };
   const headers = { ...unchanged, 'Idempotency-Key': id };
   await run(actions, message, async () => {
-    if (hasExpired(before)) throw new Refusal(EXPIRED); // storing it now would delete the key
     if (before) {
       const { body, type } = request(before);
       const expiry = before.expiresAt ? `&expiresAt=${before.expiresAt.toISOString()}` : '';
-      await send('PUT', keyPath(key, expiry), { body, headers: { ...headers, 'Content-Type': type } });
+      // Storing a value that has expired in the meantime would delete the key.
+      const check = () => { if (hasExpired(before)) throw new Refusal(EXPIRED); };
+      await send('PUT', keyPath(key, expiry), { body, headers: { ...headers, 'Content-Type': type }, check });
     } else await send('DELETE', keyPath(key), { headers });
     if (!before || !after) changed();
     await close();

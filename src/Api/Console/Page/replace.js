@@ -1,6 +1,6 @@
 // Starts to fill the new, empty disk of a node that has no vote.
 
-import { send } from './api.js';
+import { isRejection, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 
@@ -24,7 +24,7 @@ async function start(name) {
     await send('POST', `/_/cluster?replace=${name}`);
   } catch (error) {
     const again = await openDialog({
-      title: 'The disk is not being filled',
+      title: isRejection(error) ? 'The disk is not being filled' : 'The outcome is unknown',
       content: el('p', {}, error.message),
       action: 'Try again',
       cancel: 'Close',
