@@ -14,7 +14,20 @@ public sealed class ConsoleDiskTests(CommandLine kv) : IClassFixture<CommandLine
         await using var page = await Browser.OpenAsync(ConsoleTests.ConsoleOf(kv, "A"));
         await page.SeesAsync(ConsoleTests.Card("C"), "No vote");
         await page.ClickAsync("article button", "Fill the new disk of C");
+        // The first request is lost, and the second rejected, which says nothing about the first.
+        await page.RunAsync("""
+            const send = fetch;
+            let attempts = 0;
+            window.fetch = async (path, options) => {
+              if (options.method !== 'POST' || ++attempts > 2) return send(path, options);
+              if (attempts === 1) throw new TypeError('The request is lost.');
+              return Response.json({ title: 'Too many requests.' }, { status: 429 });
+            };
+            """);
         await page.ClickAsync("dialog button", "Fill the disk of C");
+        await page.ClickAsync("dialog button", "Try again");
+        await page.SeesAsync("dialog", "Too many requests.");
+        await page.SeesAsync("dialog", "The outcome is unknown");
         await Poll.UntilAsync("C has its vote", async () =>
         {
             // A node that is too slow for the decision is asked again, as a person would.

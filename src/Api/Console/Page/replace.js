@@ -19,16 +19,18 @@ export async function replaceDisk(name) {
   if (isConfirmed) await start(name);
 }
 
-async function start(name) {
+/** @param wasInDoubt whether an earlier attempt may have taken effect, which a rejected retry does not disprove. */
+async function start(name, wasInDoubt = false) {
   try {
     await send('POST', `/_/cluster?replace=${name}`);
   } catch (error) {
+    const isInDoubt = wasInDoubt || !isRejection(error);
     const again = await openDialog({
-      title: isRejection(error) ? 'The disk is not being filled' : 'The outcome is unknown',
+      title: isInDoubt ? 'The outcome is unknown' : 'The disk is not being filled',
       content: el('p', {}, error.message),
       action: 'Try again',
       cancel: 'Close',
     });
-    if (again) await start(name);
+    if (again) await start(name, isInDoubt);
   }
 }
