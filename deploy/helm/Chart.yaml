@@ -2,5 +2,5 @@ apiVersion: v2
 name: orleanskv
 description: A linearizable key-value store. Its keys are Orleans grains.
 type: application
-version: 1.0.0
+version: 2.0.0-dev
 kubeVersion: ">= 1.30.0-0"

@@ -4,12 +4,15 @@ using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Replication;
 
 /// <summary>What the programs of each format really stored and sent: tests/Fixtures/README.md.</summary>
 public sealed class FixtureTests
 {
+    private static string Fixtures => Path.Combine(Repository.Root, "tests", "Fixtures");
+
     [Theory]
     [InlineData("sqlite-2", 1)]
     [InlineData("level-1", 1)]
@@ -97,7 +100,7 @@ public sealed class FixtureTests
 
     private static TempFolder CopyOf(string format)
     {
-        var (source, copy) = (Path.Combine(Released.Fixtures, format, "data"), new TempFolder());
+        var (source, copy) = (Path.Combine(Fixtures, format, "data"), new TempFolder());
         foreach (var file in Directory.GetFiles(source, "*", SearchOption.AllDirectories))
         {
             var target = copy[Path.GetRelativePath(source, file)];
@@ -129,5 +132,5 @@ public sealed class FixtureTests
     private static PipeReader Pipe(byte[] bytes) => PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes));
 
     private static byte[] Read(string format, string file) =>
-        File.ReadAllBytes(Path.Combine(Released.Fixtures, format, file));
+        File.ReadAllBytes(Path.Combine(Fixtures, format, file));
 }

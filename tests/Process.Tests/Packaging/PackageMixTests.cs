@@ -6,7 +6,7 @@ namespace OrleansKv.Processes;
 [Trait("Part", "upgrades")]
 public sealed class PackageMixTests
 {
-    private const string Last = "0.4.0-mix", Today = "1.0.0-mix", Next = "1.1.0-mix";
+    private const string Last = "0.4.0-mix", Today = "2.0.0-mix", Next = "2.1.0-mix";
 
     private static readonly string[] Projects =
         ["Orleans.Embedded", "Orleans.Streaming", "AspNetCore", "Orleans", "Client", "Core"];
