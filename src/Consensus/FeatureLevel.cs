@@ -10,8 +10,8 @@ public static class FeatureLevel
     public const int First = 1;
 
     /// <summary>The lowest level at which this program votes and serves (rule R146). New disks begin there.</summary>
-    public const int Oldest = 5;
+    public const int Oldest = 6;
 
     /// <summary>The highest level that this program knows.</summary>
-    public const int Latest = 5;
+    public const int Latest = 6;
 }

@@ -133,12 +133,14 @@ internal sealed class ReplicaHealth(
         if (hangsFor is { } time)
             return (ProblemCodes.DiskHangs,
                 $"the disk of {node} hangs: a commit has not completed for {time.TotalSeconds:0.0} s");
+        var upgrade = background.Levels.Obstacle;
+        if (upgrade is (ProblemCodes.OlderNodes, _)) return upgrade;
         if (voters.Configuration is not { } configuration)
             return (ProblemCodes.NotFormed, voters.Listed.Count > Limits.Voters
                 ? $"{node} has found no cluster among {voters.Listed}, and at most {Limits.Voters} nodes can form one"
                 : voters.Disagreement ?? $"{node} has not met all of {voters.Listed} yet to form the cluster");
         if (voters.CheckObstacle is { } awaited) return (ProblemCodes.DiskUnconfirmed, awaited);
-        if (background.Levels.Obstacle is { } obstacle) return obstacle;
+        if (upgrade is not null) return upgrade;
         var names = configuration.Current == configuration.Target
             ? configuration.Names
             : $"both {configuration.Current} and {configuration.Target}";

@@ -1,7 +1,9 @@
 using System.IO.Pipelines;
+using System.Net;
 using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 using OrleansKv.TestKit.Processes;
@@ -78,8 +80,6 @@ public sealed class FixtureTests
     [InlineData("level-5")]
     public async Task Messages_are_read_and_written_as_they_were_sent(string format)
     {
-        var bytes = Read(format, "hello.bin");
-        Assert.Equal(bytes, Hello.Decode(bytes).Encode());
         var requests = await MessagesAsync(format, "requests.bin", (ref from, to) =>
             PeerRequestCodec.Write(to, PeerRequestCodec.Read(ref from, 0)));
         var replies = await MessagesAsync(format, "replies.bin", (ref from, to) =>
@@ -96,6 +96,19 @@ public sealed class FixtureTests
         var frame = await Assert.ThrowsAsync<CodecException>(
             () => reader.RunAsync(Pipe(Read("sqlite-2", "requests.bin")), CancellationToken.None));
         Assert.StartsWith("Frame version 1 is unknown", frame.Message, StringComparison.Ordinal);
+    }
+
+    /// <remarks>docs/internals/protocol/versions.md, R185.</remarks>
+    [Fact]
+    public async Task A_node_rejects_the_hello_of_an_older_release()
+    {
+        await using var cluster = await Hosts.HostCluster.FormedAsync("A");
+        using var http = new HttpClient { BaseAddress = new($"http://{cluster.PeerAddress("A")}") };
+        using var hello = new ByteArrayContent(Read("level-5", "hello.bin"));
+        using var answer = await http.PostAsync(PeerServer.HelloPath, hello).Soon();
+
+        Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
+        Assert.Equal($"{FeatureLevel.Latest}", Assert.Single(answer.Headers.GetValues(PeerServer.LevelHeader)));
     }
 
     private static TempFolder CopyOf(string format)

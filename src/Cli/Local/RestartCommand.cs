@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Local;
 internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
 {
     /// <summary>The lowest feature level that running nodes need for a rolling restart into this release.</summary>
-    private const int SharedLevel = 5;
+    private const int SharedLevel = 6;
 
     /// <summary>
     /// How long the first restarted node runs before the last one stops. Nodes keep a busy key's older operation ids
@@ -85,8 +85,8 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
             { Status.FeatureLevel: null or < SharedLevel })
             throw new CliException(
                 ExitCode.NotReady,
-                "Some nodes run a release before 0.6, which cannot serve beside this one. No node was restarted: "
-                + "upgrade all nodes at the same time with 'kv restart', or roll through 0.6 first.");
+                "Some nodes run a release before 2.0, which cannot serve beside this one. No node was restarted: "
+                + "upgrade all nodes at the same time with 'kv restart'.");
     }
 
     /// <exception cref="CliException">The node did not come back: no other one may be stopped.</exception>

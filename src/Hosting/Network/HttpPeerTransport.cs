@@ -35,6 +35,7 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     {
         using var response = await _http.PostAsync(
             PeerServer.HelloPath, new ByteArrayContent(mine.Encode()), cancellation);
+        if (IsFromOlderRelease(response)) throw new OlderReleaseException();
         response.EnsureSuccessStatusCode();
         var theirs = Hello.Decode(await response.Content.ReadAsByteArrayAsync(cancellation));
         return theirs.Node == node
@@ -48,7 +49,6 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new(PeerServer.Protocol));
         request.Headers.Add(PeerServer.LevelHeader, $"{FeatureLevel.Latest}");
-        request.Headers.Add(PeerServer.SpeedHeader, "1");
         var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
         try
         {
@@ -64,6 +64,14 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>
+    /// Whether a response is how releases before 2.0 reject the version of a hello: an empty 400 that states no feature
+    /// level.
+    /// </summary>
+    private static bool IsFromOlderRelease(HttpResponseMessage response) =>
+        response is { StatusCode: HttpStatusCode.BadRequest, Content.Headers.ContentLength: 0 }
+        && !response.Headers.Contains(PeerServer.LevelHeader);
 
     /// <summary>
     /// Creates the HTTP client for a peer. Once connected, it allows as much time for the handshake as the server does.
@@ -102,8 +110,8 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
 
         public PipeReader Input { get; }
 
-        public PeerRelease Release => PeerServer.ReleaseIn(
-            name => _response.Headers.TryGetValues(name, out var values) ? values.First() : null);
+        public int Level => PeerServer.LevelIn(
+            _response.Headers.TryGetValues(PeerServer.LevelHeader, out var values) ? values.First() : null);
 
         public async ValueTask DisposeAsync()
         {

@@ -34,20 +34,9 @@ internal sealed class PeerServer : IPeerServer
 
     /// <summary>
     /// The header in which both ends of a new stream state the highest feature level (protocol version) that they
-    /// support, so that incompatible nodes do not connect (rule R59).
+    /// support, so that incompatible nodes do not connect (rule R59). The response to a hello has it too.
     /// </summary>
     public const string LevelHeader = "OrleansKv-Feature-Level";
-
-    /// <summary>
-    /// The request header by which a peer says that it accepts a <see cref="SpeedReport"/> in the replies to its pings.
-    /// </summary>
-    public const string SpeedHeader = "OrleansKv-Speed-Reports";
-
-    /// <summary>
-    /// The response header that states the lowest feature level (protocol version) at which this program can vote (rule
-    /// R146).
-    /// </summary>
-    private const string OldestLevelHeader = "OrleansKv-Oldest-Level";
 
     /// <summary>The size limit, in bytes, of a peer's handshake message, which usually has a few hundred.</summary>
     private const int LongestHello = 4096;
@@ -116,17 +105,11 @@ internal sealed class PeerServer : IPeerServer
         _app.MapGet(StreamPath, StreamAsync);
     }
 
-    /// <summary>Reads the range of protocol versions that a peer supports from its headers.</summary>
-    /// <param name="header">Returns the value of a header; null if it is missing.</param>
-    public static PeerRelease ReleaseIn(Func<string, string?> header)
-    {
-        return new(LevelIn(OldestLevelHeader), LevelIn(LevelHeader));
-
-        int LevelIn(string name) =>
-            int.TryParse(header(name), NumberStyles.None, CultureInfo.InvariantCulture, out var level)
-                ? level
-                : FeatureLevel.First;
-    }
+    /// <param name="header">The value of <see cref="LevelHeader"/>; null if it is missing.</param>
+    public static int LevelIn(string? header) =>
+        int.TryParse(header, NumberStyles.None, CultureInfo.InvariantCulture, out var level)
+            ? level
+            : FeatureLevel.First;
 
     public async Task StartAsync()
     {
@@ -179,6 +162,7 @@ internal sealed class PeerServer : IPeerServer
 
     private async Task HelloAsync(HttpContext context)
     {
+        context.Response.Headers[LevelHeader] = $"{FeatureLevel.Latest}";
         try
         {
             var body = await ReadHelloAsync(context);
@@ -226,22 +210,15 @@ internal sealed class PeerServer : IPeerServer
             context.Response.Headers.Upgrade = Protocol;
             return;
         }
-        if (!ReleaseIn(name => context.Request.Headers[name]).Suits(_self.Level))
+        if (LevelIn(context.Request.Headers[LevelHeader]) < Math.Max(_self.Level, FeatureLevel.Oldest))
         {
             context.Response.StatusCode = StatusCodes.Status409Conflict; // the link to that peer logs it
             return;
         }
         context.Response.Headers.Upgrade = Protocol;
         context.Response.Headers[LevelHeader] = $"{FeatureLevel.Latest}";
-        context.Response.Headers[OldestLevelHeader] = $"{FeatureLevel.Oldest}";
-        // Without these, release 0.6 would neither send traces nor use one Paxos prepare for all the keys that it owns.
-        context.Response.Headers["OrleansKv-Traces"] = "1";
-        context.Response.Headers["OrleansKv-Share-Terms"] = "1";
         await using var stream = await upgrade.UpgradeAsync();
-        var session = new PeerSession(_self, identity, _log, _streams.Replies, Sender(context))
-        {
-            SendsSpeed = context.Request.Headers.ContainsKey(SpeedHeader),
-        };
+        var session = new PeerSession(_self, identity, _log, _streams.Replies, Sender(context));
         _streams.Add(session, context.Abort);
         try
         {

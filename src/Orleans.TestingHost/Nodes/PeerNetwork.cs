@@ -60,7 +60,7 @@ internal sealed class PeerNetwork
     {
         public PipeReader Input => this;
 
-        public PeerRelease Release => real.Release;
+        public int Level => real.Level;
 
         public override async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken)
         {

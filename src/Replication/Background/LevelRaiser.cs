@@ -24,28 +24,30 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     {
         get
         {
-            if (voters.Known?.ToQuorum() is not { } quorum) return null;
-            var older = Older;
-            if (voters.OlderNodesCanDecide || (!older.IsEmpty && !quorum.IsMet(quorum.Members - older)))
+            var (self, quorum, older) = (cluster.Self, voters.Quorum, Older);
+
+            // A cluster that is not formed yet needs all of its nodes.
+            if (!older.IsEmpty && (voters.Known is null || !quorum.IsMet(quorum.Members - older)))
                 return (ProblemCodes.OlderNodes,
-                    $"{cluster.Self} cannot serve beside the release before 0.6 on {older}: upgrade all nodes now"
-                    + (voters.Level < FeatureLevel.Oldest
-                        ? $", or roll through 0.6 first; the old release can still use the data of {cluster.Self}"
+                    $"{self} cannot serve beside the release before 2.0 on {older}: stop all nodes, and start them"
+                    + " with this release"
+                    + (voters.AwaitsUpgrade
+                        ? $". Until a majority runs 2.0, the old release can still use the data folder of {self}"
                         : ""));
-            return voters.AwaitsUpgrade
+            return voters is { AwaitsUpgrade: true, Known: not null }
                 ? (ProblemCodes.NoMajority,
-                    $"{cluster.Self} has the data of an older release, and serves once a majority of {quorum.Members}"
-                    + " runs 0.7 or later: upgrade and start the other nodes")
+                    $"{self} has the data of an older release, and serves once a majority of {quorum.Members}"
+                    + " runs 2.0 or later: upgrade and start the other nodes")
                 : null;
         }
     }
 
     /// <summary>A warning for the status of a node that serves; null if no voter is too old.</summary>
     public string? Problem => Older is { IsEmpty: false } older
-        ? $"the release before 0.6 on {older} cannot take part in the cluster: upgrade {older}"
+        ? $"the release before 2.0 on {older} cannot take part in the cluster: upgrade {older}"
         : null;
 
-    private NodeSet Older => voters.Releases.Older & cluster.Replicas.Quorum.Members;
+    private NodeSet Older => voters.Quorum.Members.Where(node => links.Find(node) is { Connection.IsOlder: true });
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -53,7 +55,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         string? reported = null;
         while (!cancellation.IsCancellationRequested)
         {
-            var next = await NextAsync();
+            var next = Next();
             if (next > voters.Level) await RaiseAsync(next);
             if (voters.Level == FeatureLevel.Latest) return;
             if (cluster.Clock.Now >= quietUntil && voters.NoVoteReason is null
@@ -67,12 +69,13 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     }
 
     /// <returns>The highest level that the disk may enter now; 0: none.</returns>
-    private async Task<int> NextAsync()
+    private int Next()
     {
-        if (!voters.MayVote || voters.OlderNodesCanDecide || voters.Known?.ToQuorum() is not { } quorum) return 0;
+        // An outdated copy of a disk may count voters that the cluster no longer has.
+        if (!voters.IsChecked || voters.Known?.ToQuorum() is not { } quorum) return 0;
         var knownToAll = quorum.Members.ToArray().Min(LevelKnownTo);
         if (knownToAll > 0) return Math.Min(knownToAll, FeatureLevel.Latest);
-        return voters.AwaitsUpgrade && (await SurveyAsync(quorum)).Permits(quorum) ? FeatureLevel.Oldest : 0;
+        return voters.AwaitsUpgrade && Survey(quorum).Permits(quorum) ? FeatureLevel.Oldest : 0;
     }
 
     /// <returns>
@@ -85,17 +88,13 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         return links.Find(node) is { IsAnswering: true } link ? link.Connection.Level : 0;
     }
 
-    private async Task<UpgradeSurvey> SurveyAsync(Quorum quorum)
+    private UpgradeSurvey Survey(Quorum quorum)
     {
-        var upgraded = default(NodeSet);
-        foreach (var link in links.All.Where(link => link.IsAnswering && voters.Releases.Previous.Contains(link.Node)))
-            if (await link.AskDiskLevelAsync(quorum.ConfigurationEpoch) >= FeatureLevel.Oldest)
-                upgraded = upgraded.With(link.Node);
         var self = cluster.Self;
         var all = quorum.Members;
         return new(
-            upgraded | voters.Releases.Current.Where(node => LevelKnownTo(node) > 0),
-            Absent: all.Where(node => node != self && links.Find(node) is not { Connection.HasGreeted: true }),
+            Upgraded: all.Where(node => LevelKnownTo(node) >= FeatureLevel.Oldest),
+            Absent: all.Where(node => node != self && links.Find(node) is not { Connection.HasGreeted: true }) - Older,
             WithoutDisk: all.Where(node => node == self ? voters.NoVoteReason is not null : voters.IsRefused(node)));
     }
 

@@ -38,7 +38,6 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private volatile ClusterConfiguration? _known;
     private volatile Counting? _counting;
     private volatile bool _isServing;
-    private volatile PeerReleases _releases;
     private volatile int _level;
     private long _switchedAt;
     private Task _adopting = Task.CompletedTask;
@@ -59,7 +58,6 @@ internal sealed class Voters : ILocalIdentity, INodeState
         _met = new(Seen);
         _judge = new(_met, replica.Store, options, time);
         _level = replica.Store.Level;
-        _releases = new(Current: NodeSet.Of(options.Node), default, default);
         var identity = replica.Store.Identity;
         _formation = new(options.Node, identity.DiskId, options.Names)
         {
@@ -88,18 +86,10 @@ internal sealed class Voters : ILocalIdentity, INodeState
     /// </summary>
     public bool HasVote => Mine is not null && NoVoteReason is null && _check.IsOver && !AwaitsUpgrade;
 
-    public bool AwaitsUpgrade => _level < FeatureLevel.Oldest || OlderNodesCanDecide;
+    public bool AwaitsUpgrade => _level < FeatureLevel.Oldest;
 
-    public PeerReleases Releases => _releases;
-
-    /// <inheritdoc cref="PeerReleases.LetOlderDecide"/>
-    public bool OlderNodesCanDecide => !_releases.Older.IsEmpty && _releases.LetOlderDecide(Quorum);
-
-    /// <summary>
-    /// Whether this disk is a voter's or can become one, and the peers have had a chance to report that it is outdated
-    /// (rule R41).
-    /// </summary>
-    public bool MayVote => _check.IsOver && _loss is null && (_notNamed is null || _replica.Store.Count == 0);
+    /// <summary>Whether the peers have had a chance to report that this disk is outdated (rule R41).</summary>
+    public bool IsChecked => _check.IsOver;
 
     /// <summary>What this node remembers about its peers' disks.</summary>
     public SeenDisks Seen { get; }
@@ -230,11 +220,6 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public bool IsOfCluster(NodeId node) => _configuration?.Find(node) is not null;
 
     public NodeId? Saw(FrameStamp stamp) => Seen.Saw(stamp);
-
-    public void NoteRelease(NodeId peer, PeerRelease? release)
-    {
-        lock (_gate) _releases = _releases.With(peer, release);
-    }
 
     public Hello HelloTo(NodeId peer)
     {

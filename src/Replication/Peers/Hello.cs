@@ -25,7 +25,8 @@ public sealed record Hello(
     ClusterConfiguration? Configuration,
     Guid Forming = default)
 {
-    private const byte Version = 2;
+    /// <summary>Releases before 2.0 reject this version, so they and this one ignore each other (rule R185).</summary>
+    private const byte Version = 3;
     private const int LongestNames = 64;
 
     /// <summary>The most recent boots of the sender's store, by which peers detect an outdated copy of it.</summary>

@@ -36,14 +36,6 @@ internal interface ILocalIdentity
     /// <summary>Whether the configuration has a voter with this name, regardless of its disk.</summary>
     bool IsOfCluster(NodeId node) => true;
 
-    /// <summary>
-    /// Records the feature levels that a peer announced for a stream, even a refused one. Null means that the peer is
-    /// down.
-    /// </summary>
-    void NoteRelease(NodeId peer, PeerRelease? release)
-    {
-    }
-
     /// <summary>Records the last synced change number that the sender of a frame reports.</summary>
     /// <returns>The sender; null if the stamp is not from the newest boot that is known here.</returns>
     NodeId? Saw(FrameStamp stamp);

@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Replication.Peers;
@@ -12,6 +11,7 @@ internal interface IPeerTransport : IDisposable
     /// The peer does not answer, or is not a node. An HttpRequestException may be thrown instead.
     /// </exception>
     /// <exception cref="CodecException">The answer is not a hello, or is the hello of another node.</exception>
+    /// <exception cref="OlderReleaseException">The peer runs a release before 2.0.</exception>
     Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation);
 
     /// <summary>Opens a stream that carries the frames from <paramref name="sender"/>.</summary>
@@ -24,18 +24,10 @@ internal interface IPeerStream : IAsyncDisposable
     /// <summary>The frames that the peer sends.</summary>
     PipeReader Input { get; }
 
-    PeerRelease Release { get; }
+    /// <summary>The highest feature level that the peer's release knows (rule R59).</summary>
+    int Level { get; }
 }
 
-/// <summary>The feature levels that a node's release announces when a stream opens (rules R59 and R146).</summary>
-/// <param name="Oldest">The lowest level at which it votes. Releases up to 0.6 vote at every level.</param>
-/// <param name="Latest">The highest level that it knows.</param>
-internal sealed record PeerRelease(int Oldest, int Latest)
-{
-    public static readonly PeerRelease This = new(FeatureLevel.Oldest, FeatureLevel.Latest);
-
-    /// <summary>
-    /// Whether this node, with its disk at the given feature level, may exchange requests with the peer's release.
-    /// </summary>
-    public bool Suits(int level) => Latest >= Math.Max(level, FeatureLevel.Oldest);
-}
+/// <summary>Thrown when a peer's release is too old for this node (rules R59 and R185).</summary>
+internal sealed class OlderReleaseException()
+    : IOException("it runs an older release, and counts as down until it is upgraded");

@@ -124,7 +124,3 @@ internal sealed class LinkLog(NodeId self, NodeId peer, string address, ILogger 
         _ => $"no connection ({error})",
     };
 }
-
-/// <summary>Thrown when a peer's release is too old for this node's feature level (rule R59).</summary>
-internal sealed class OlderReleaseException()
-    : IOException("it runs a release before 0.6, and counts as down until it is upgraded");

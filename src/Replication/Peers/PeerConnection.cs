@@ -19,6 +19,7 @@ internal sealed class PeerConnection(
     /// <summary>Ends the open stream, or the pause before the next one.</summary>
     private volatile CancellationTokenSource? _stream;
     private volatile bool _hasGreeted;
+    private volatile bool _isOlder;
     private volatile int _level;
     private long _switchedAt;
 
@@ -27,6 +28,9 @@ internal sealed class PeerConnection(
     /// opened.
     /// </summary>
     public bool HasGreeted => _hasGreeted;
+
+    /// <summary>Whether the last attempt to connect found a release that is too old for this node.</summary>
+    public bool IsOlder => _isOlder;
 
     /// <summary>The highest feature level that the peer supported when its last stream was opened.</summary>
     public int Level => _level;
@@ -43,6 +47,8 @@ internal sealed class PeerConnection(
             }
             catch (Exception e)
             {
+                _isOlder = e is OlderReleaseException;
+
                 // Any error leads to a new stream. A new configuration ends all streams, which is not worth a log line.
                 if (!stop.IsCancellationRequested && self.Identity == before) report.Failed(e);
             }
@@ -115,12 +121,12 @@ internal sealed class PeerConnection(
         try
         {
             theirs = await HandshakeAsync(self.HelloTo(peer));
+            _isOlder = false;
             return self.IdentityFor(peer);
         }
         finally
         {
             _hasGreeted = theirs is not null;
-            if (theirs is null) self.NoteRelease(peer, null);
         }
     }
 
@@ -135,12 +141,11 @@ internal sealed class PeerConnection(
     {
         var sender = new FrameSender(identity, () => self.Stamp);
         await using var stream = await transport.OpenAsync(sender, stop);
-        self.NoteRelease(peer, stream.Release);
 
         // A release that is too old could alter entries that it does not understand, so its replies must not count
-        // (rules R59 and R146).
-        if (!stream.Release.Suits(self.Level)) throw new OlderReleaseException();
-        _level = stream.Release.Latest;
+        // (rule R59).
+        if (stream.Level < self.Level) throw new OlderReleaseException();
+        _level = stream.Level;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Interlocked.Exchange(ref _stream, ended);
         report.Connected();

@@ -80,9 +80,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
 
     public PingDelays Delays { get; }
 
-    /// <summary>
-    /// The speed measurements in the peer's last pong; null before the first pong, or if the peer runs 0.7 or older.
-    /// </summary>
+    /// <summary>The speed measurements in the peer's last pong; null before the first pong.</summary>
     public SpeedReport? Speed => _speed;
 
     /// <summary>Whether a stream is open, even if the peer does not answer on it.</summary>
@@ -159,16 +157,6 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
     /// their callers can try another node.
     /// </summary>
     public void AbandonForwarded(TimeSpan age) => Fail(() => _pending.TakeForwarded(age), $"{Node} is too slow.");
-
-    /// <summary>Asks for the feature level of the peer's disk, which release 0.6 reports only with a digest.</summary>
-    /// <returns>0 if the peer does not answer, or has no vote.</returns>
-    public Task<int> AskDiskLevelAsync(long configurationEpoch)
-    {
-        var level = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var request = new PeerRequest.Heads(After: null, Limit: 1) { ConfigurationEpoch = configurationEpoch };
-        var waiter = new Waiter(reply => level.SetResult((reply as PeerReply.Heads)?.Level ?? 0));
-        return Post(request, waiter, TimeSpan.FromMilliseconds(_timing.Round)) ? level.Task : Task.FromResult(0);
-    }
 
     /// <inheritdoc cref="PeerReports.NoteAnnouncement"/>
     public void Update(PeerStatus news) => _reports.NoteAnnouncement(news);

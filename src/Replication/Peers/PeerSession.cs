@@ -17,9 +17,6 @@ internal sealed class PeerSession(
     private bool _mayPropose;
     private long _heard;
 
-    /// <summary>Whether the peer has announced that it can decode a <see cref="SpeedReport"/>.</summary>
-    public bool SendsSpeed { get; init; }
-
     /// <summary>The number of requests received.</summary>
     public long Heard => Volatile.Read(ref _heard);
 
@@ -85,7 +82,6 @@ internal sealed class PeerSession(
     /// </summary>
     private void Reply(long id, PeerReply reply)
     {
-        if (!SendsSpeed && reply is PeerReply.Pong pong) reply = new PeerReply.Pong(pong.Status with { Speed = null });
         try
         {
             _sender.TryAdd(id, reply, PeerReplyCodec.Write);

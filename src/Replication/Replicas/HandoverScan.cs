@@ -73,7 +73,7 @@ internal static class HandoverScan
         var bytes = new ByteWriter(2 * Piece);
         var rows = 0;
         if (request.MayCoverAll && store.TryGetAllHeads() is { } all)
-            return new(new(all, Rows: 0, Last: null), change, store.IsMostlySorted, store.Level);
+            return new(new(all, Rows: 0, Last: null), change, store.IsMostlySorted);
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var last = VisitAccepted(store, request.After, request.Limit, head =>
         {
@@ -87,7 +87,7 @@ internal static class HandoverScan
         });
         digest.AppendData(bytes.Written);
         var hash = BinaryPrimitives.ReadUInt128LittleEndian(digest.GetHashAndReset());
-        return new(new(hash, rows, last), change, store.IsMostlySorted, store.Level);
+        return new(new(hash, rows, last), change, store.IsMostlySorted);
     }
 
     /// <summary>

@@ -111,7 +111,6 @@ internal sealed class SlowNodeDetector(
         var reports = new Dictionary<NodeId, SpeedReport> { [cluster.Self] = _report };
         foreach (var link in VotingPeers)
         {
-            // A node of release 0.7 would keep sending operations to the slow owner, and compete with the new one.
             if (link.Speed is not { } report) return SlowVerdict.None;
             reports[link.Node] = report;
         }

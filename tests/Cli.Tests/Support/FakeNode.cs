@@ -57,7 +57,7 @@ internal static class FakeNode
             node, "up", true, null, "11111111-0000-0000-0000-000000000000", 1, 0,
             [new(node, "self", true, null, null, true, 0, 4096, 0)]);
         var engine = TestEngine.Over(new MemoryStore(TimeProvider.System), TimeProvider.System);
-        return new(engine) { Port = port, View = new FixedView { Status = status with { FeatureLevel = 5 } } };
+        return new(engine) { Port = port, View = new FixedView { Status = status with { FeatureLevel = 6 } } };
     }
 
     private static string Named(string[] arguments, string name) =>

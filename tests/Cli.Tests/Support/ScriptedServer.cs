@@ -39,7 +39,7 @@ internal sealed class ScriptedServer : IAsyncDisposable, IClusterView
         Name, "up", Problem is null, Problem, _cluster.ClusterId, 1, _cluster.Store.Epoch,
         _cluster.Listed ?? [new(Name, "self", true, null, null, true, 5, 4096, 0)], Verification: _cluster.Verification)
     {
-        FeatureLevel = 5,
+        FeatureLevel = 6,
     };
 
     /// <summary>Whether it leaves every request unanswered, even one for its status.</summary>

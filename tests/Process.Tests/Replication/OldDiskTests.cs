@@ -11,13 +11,6 @@ public sealed class OldDiskTests(ITestOutputHelper output) : ClusterTest(output)
     private const int Keys = 20;
 
     [Fact]
-    public Task A_copy_that_was_cleared_in_a_test_cluster_changes_no_voter() => UseClearedCopyAsync(Repository.Node);
-
-    [LongFact, Trait("Part", "upgrades")]
-    public async Task Neither_does_such_a_copy_that_runs_an_older_release() =>
-        await UseClearedCopyAsync((await ReleasedProgram.BuildAsync(ReleasedProgram.Release09)).Node);
-
-    [Fact]
     public async Task Two_voters_replace_a_lost_disk_once_a_dead_node_is_out_of_the_cluster_file()
     {
         const string Advice = "Start C, or remove C from the cluster file of every node";
@@ -47,7 +40,8 @@ public sealed class OldDiskTests(ITestOutputHelper output) : ClusterTest(output)
         (await b.Client.PutAsync("after", "1")).MustBe(201);
     }
 
-    private async Task UseClearedCopyAsync(string program)
+    [Fact]
+    public async Task A_copy_that_was_cleared_in_a_test_cluster_changes_no_voter()
     {
         var (cluster, test) = (NewCluster(hasSilos: false), NewCluster(hasSilos: false));
         var a = cluster.A;
@@ -64,7 +58,7 @@ public sealed class OldDiskTests(ITestOutputHelper output) : ClusterTest(output)
         await Task.WhenAll(test.A.KillAsync(), test.B.KillAsync());
 
         await a.KillAsync();
-        await UseWithoutVoteAsync(a, test.A.Data, program);
+        await UseWithoutVoteAsync(a, test.A.Data);
         await ExpectAllKeysAsync(cluster.B, cluster.C);
 
         // Once the disk of A is replaced, no voter remembers anything that contradicts the copy.
@@ -73,21 +67,19 @@ public sealed class OldDiskTests(ITestOutputHelper output) : ClusterTest(output)
         await Poll.UntilAsync("the replacement starts", async () => (await a.Client.ReplaceAsync("A")).Status == 204);
         await cluster.ReadyAsync();
         await a.KillAsync();
-        await UseWithoutVoteAsync(a, test.A.Data, program);
+        await UseWithoutVoteAsync(a, test.A.Data);
         await ExpectAllKeysAsync(cluster.B, cluster.C);
     }
 
     /// <summary>Starts a node on a folder that gets no vote, reads from it, and stops it cleanly.</summary>
-    private static async Task UseWithoutVoteAsync(Node node, string folder, string program)
+    private static async Task UseWithoutVoteAsync(Node node, string folder)
     {
         node.Data = folder;
-        node.Program = program;
         node.Start();
-        node.Program = Repository.Node;
         await Poll.UntilAsync($"{node.Name} has no vote", () => SaysAsync(node, $"{node.Name} has no vote"));
         await Poll.UntilAsync("it answers a get", async () => (await node.Client.GetAsync("k1")).Status is 200 or 404);
         Assert.Equal("1", (await node.Client.ReadAsync("k1")).MustBe(200).Value());
-        if (program == Repository.Node) Assert.Equal("2", (await node.Client.LocalAsync("k2")).MustBe(200).Value());
+        Assert.Equal("2", (await node.Client.LocalAsync("k2")).MustBe(200).Value());
         Assert.Equal(0, await node.TerminateAsync());
     }
 

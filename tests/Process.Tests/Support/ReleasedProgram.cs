@@ -12,12 +12,16 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         Sqlite = "3b0a229", Level1 = "b1d9c69", Level2 = "f25ee63f", Level3 = "4df91d9d", Level4 = "39e99fdf",
         Level5 = "048ced1d";
 
-    /// <summary>The commits of 0.7 to 0.9, which have the same feature level as 0.6.</summary>
-    public const string Release07 = "4918ab9e", Release08 = "2702c442", Release09 = "8dc96f0a";
+    /// <summary>The commits of 0.7 to 1.0, which have the same feature level as 0.6.</summary>
+    public const string Release07 = "4918ab9e", Release08 = "2702c442", Release09 = "8dc96f0a", Release10 = "1430d40b";
 
     private static readonly TimeSpan LongestBuild = TimeSpan.FromMinutes(15);
 
     private static readonly string[] Projects = ["src/Silo", "src/Cli", "samples/HttpClient", "samples/OrleansClient"];
+
+    /// <summary>The commits of all releases since 0.2, whose stores are opened as they are.</summary>
+    public static TheoryData<string> Commits =>
+        [Level1, Level2, Level3, Level4, Level5, Release07, Release08, Release09, Release10];
 
     public static ReleasedProgram Today { get; } = new(
         Repository.Node, Repository.Command, null, Repository.Sample("OrleansClient", "OrleansKv.OrleansClient.dll"));

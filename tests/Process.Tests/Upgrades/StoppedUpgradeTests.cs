@@ -3,25 +3,24 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Today's nodes on the disks of the real releases before 0.6, which cannot serve beside them.</summary>
-/// <remarks>docs/internals/protocol/versions.md, R146.</remarks>
+/// <summary>Today's nodes on the disks of the real releases, which cannot serve beside them.</summary>
+/// <remarks>docs/internals/protocol/versions.md, R146 and R185.</remarks>
 [Collection(WholeMachineCollection.Name)]
 [Trait("Part", "upgrades")]
 [Tier(3)]
 public sealed class StoppedUpgradeTests(ITestOutputHelper output)
 {
-    public static TheoryData<string> Releases =>
-        [ReleasedProgram.Level1, ReleasedProgram.Level2, ReleasedProgram.Level3, ReleasedProgram.Level4];
+    public static TheoryData<string> Releases => ReleasedProgram.Commits;
 
     [Theory, MemberData(nameof(Releases))]
-    public async Task A_single_new_node_says_what_to_do_and_can_be_rolled_back(string commit)
+    public async Task A_rolling_update_stops_at_its_first_node_and_can_be_undone(string commit)
     {
         await using var cluster = await StartAsync(commit);
         var (a, load) = (cluster.A, new Load(cluster.Nodes));
         await load.GoOnAsync(writes: 100);
         await a.KillAsync();
         Upgrade(a);
-        await Poll.UntilAsync("A logs what to do", () => a.Process.Output.Any(line => line.Contains("through 0.6")));
+        await Poll.UntilAsync("A logs what to do", () => a.Process.Output.Any(line => line.Contains("stop all nodes")));
         output.WriteLine(string.Join('\n', a.Process.Output));
         Assert.Contains("older-nodes", (await a.Client.GetAsync("/_/health/ready")).MustBe(503).Body);
         (await a.Client.PutAsync("k", "1")).MustBe(503);
@@ -43,9 +42,9 @@ public sealed class StoppedUpgradeTests(ITestOutputHelper output)
         var (load, mixed) = (new Load(cluster.Nodes), new MixedLoad(cluster.Nodes, 1, expires: false));
         var (id, sent) = (Guid.NewGuid(), System.Diagnostics.Stopwatch.StartNew());
         var first = await cluster.A.Client.IncrementAsync("once", id);
-        var hasLocks = commit is ReleasedProgram.Level3 or ReleasedProgram.Level4;
+        var hasLocks = commit is not (ReleasedProgram.Level1 or ReleasedProgram.Level2);
         var pairs = hasLocks ? new PairedCounters(cluster.Nodes) : null;
-        var retrying = commit is ReleasedProgram.Level4 ? new RetryingClients(cluster.Nodes) : null;
+        var retrying = hasLocks && commit != ReleasedProgram.Level3 ? new RetryingClients(cluster.Nodes) : null;
         await load.GoOnAsync(writes: 300);
         await cluster.KillAsync();
 
@@ -95,27 +94,19 @@ public sealed class StoppedUpgradeTests(ITestOutputHelper output)
         await load.VerifyAsync([cluster.B, c]);
     }
 
-    /// <summary>A node of 0.6 stays at the old level while C runs 0.5, and while A does not vote.</summary>
     [Fact]
-    public async Task A_new_node_joins_when_the_others_have_rolled_to_0_6()
+    public async Task A_new_cluster_does_not_form_of_two_releases()
     {
-        await using var cluster = await StartAsync(ReleasedProgram.Level4);
-        var load = new Load(cluster.Nodes);
-        await load.GoOnAsync(writes: 100);
-        await cluster.A.KillAsync();
-        Upgrade(cluster.A);
-        foreach (var node in cluster.AllBut(cluster.A))
-        {
-            await load.GoOnAsync(writes: 100, TimeSpan.FromSeconds(5));
-            Assert.False(await cluster.A.Client.IsReadyAsync());
-            await node.KillAsync();
-            node.Program = (await ReleasedProgram.BuildAsync(ReleasedProgram.Level5)).Node;
-            await node.StartAndServeAsync();
-        }
+        await using var cluster = new LocalCluster(membership: "quorum");
+        cluster.C.Program = (await ReleasedProgram.BuildAsync(ReleasedProgram.Release10)).Node;
+        foreach (var node in cluster.Nodes) node.Start();
+        await Poll.UntilAsync("A names C", () => cluster.A.Process.Output.Any(line => line.Contains("older release")));
+        await Poll.UntilAsync("A says why", async () => (await StatusAsync(cluster.A)).Contains("older-nodes"));
+
+        await cluster.C.KillAsync();
+        Upgrade(cluster.C);
         await cluster.ReadyAsync();
-        await load.GoOnAsync(writes: 100);
-        await load.StopAsync();
-        await load.VerifyAsync(cluster.Nodes);
+        (await cluster.C.Client.PutAsync("k", "1")).MustBe(201);
     }
 
     private static async Task<LocalCluster> StartAsync(string commit)

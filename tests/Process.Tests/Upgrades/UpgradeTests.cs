@@ -1,11 +1,9 @@
-using System.Diagnostics;
 using OrleansKv.Consensus;
-using OrleansKv.TestKit.Histories;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Nodes and clients of the released commits, together with those of today.</summary>
+/// <summary>Upgrades of the released commits by kv, and their clients and backups with the nodes of today.</summary>
 /// <remarks>docs/upgrading.md; docs/internals/protocol/versions.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
 [Trait("Part", "upgrades")]
@@ -16,66 +14,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
 
     private static readonly ReleasedProgram Today = ReleasedProgram.Today;
 
-    /// <summary>All nodes run today's version before the first one goes back, on the same data folder.</summary>
-    [Theory, Tier(3)]
-    [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
-    public async Task A_rolling_upgrade_and_the_way_back_lose_nothing(string commit)
-    {
-        var released = await ReleasedProgram.BuildAsync(commit);
-        await using var cluster = new LocalCluster(membership: "quorum");
-        foreach (var node in cluster.Nodes) node.Program = released.Node;
-        await cluster.StartAsync();
-        var load = new Load(cluster.Nodes);
-        var mixed = new MixedLoad(cluster.Nodes, 1, expires: false);
-        var time = Stopwatch.StartNew();
-        using var clients = new SteadyClients(cluster.Nodes);
-        var retrying = new RetryingClients(cluster.Nodes);
-        var pairs = new PairedCounters(cluster.Nodes);
-        await load.GoOnAsync(writes: 200);
-
-        foreach (var program in new[] { Today, released })
-        {
-            await RestartAsync(cluster, cluster.A, program, load);
-            await RestartAsync(cluster, cluster.B, program, load);
-            foreach (var client in new[] { released, Today }) await client.TourAsync(cluster.Nodes.Select(n => n.Http));
-            await RestartAsync(cluster, cluster.C, program, load);
-        }
-        await load.GoOnAsync(writes: 200);
-        await Task.WhenAll(load.StopAsync(), mixed.StopAsync(), clients.StopAsync());
-        await Task.WhenAll(retrying.StopAndVerifyAsync(), pairs.StopAndVerifyAsync());
-        await load.VerifyAsync(cluster.Nodes);
-        var violations = mixed.Recorder.Keys.Where(key => !Linearizability.Holds(mixed.Recorder.Of(key))).ToArray();
-        output.WriteLine(
-            $"{time.Elapsed.TotalSeconds:0} s, 6 restarts: {clients.Count} operations of clients with fail-over, "
-            + $"{clients.Failures.Count} errors; {load.Acknowledged} acknowledged writes; {mixed.Recorder.Count} "
-            + $"operations in checked histories, {violations.Length} violations");
-        foreach (var failure in clients.Failures) output.WriteLine(failure);
-        Assert.Empty(violations);
-        Assert.Empty(clients.Failures);
-    }
-
-    /// <summary>The empty disks of 0.6 begin at level 1, and those of later releases at level 5.</summary>
-    [Theory, Tier(3)]
-    [InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
-    public async Task A_new_cluster_forms_of_both_releases_and_the_older_one_opens_the_new_disk(string commit)
-    {
-        var released = await ReleasedProgram.BuildAsync(commit);
-        await using var cluster = new LocalCluster(membership: "quorum");
-        cluster.B.Program = cluster.C.Program = released.Node;
-        await cluster.StartAsync();
-        var load = new Load(cluster.Nodes);
-        await load.GoOnAsync(writes: 200);
-        await RestartAsync(cluster, cluster.A, released, load);
-        await load.StopAsync();
-        await load.VerifyAsync(cluster.Nodes);
-    }
-
-    [Theory, Tier(3)]
-    [InlineData(ReleasedProgram.Level1), InlineData(ReleasedProgram.Level2), InlineData(ReleasedProgram.Level3)]
-    [InlineData(ReleasedProgram.Level4), InlineData(ReleasedProgram.Level5), InlineData(ReleasedProgram.Release07)]
-    [InlineData(ReleasedProgram.Release08), InlineData(ReleasedProgram.Release09)]
+    [Theory, Tier(3), MemberData(nameof(ReleasedProgram.Commits), MemberType = typeof(ReleasedProgram))]
     public async Task Kv_upgrades_a_release_whose_clients_and_backups_keep_working(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
@@ -86,9 +25,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             await released.KvAsync(home, "up --detach");
             await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
-            var canRoll = commit is ReleasedProgram.Level5 or ReleasedProgram.Release07 or ReleasedProgram.Release08
-                or ReleasedProgram.Release09;
-            await (canRoll ? RollAsync(cluster) : RestartAllAsync(home));
+            Assert.Contains("No node was restarted", (await Today.TryKvAsync(home, "restart --rolling")).Error);
+            await Today.KvAsync(home, "restart");
             Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
             await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
@@ -150,25 +88,6 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
     }
 
-    private async Task RollAsync(LocalCluster cluster)
-    {
-        using var clients = new SteadyClients(cluster.Nodes);
-        var (retrying, pairs) = (new RetryingClients(cluster.Nodes), new PairedCounters(cluster.Nodes));
-        output.WriteLine(await Today.KvAsync(cluster.Home, "restart --rolling"));
-        await clients.ContinueAsync(operations: 500);
-        await clients.StopAsync();
-        output.WriteLine(
-            $"{await retrying.StopAndVerifyAsync()} retried increments, {await pairs.StopAndVerifyAsync()} "
-            + $"transactions, {clients.Count} operations, {clients.Failures.Count} errors");
-        Assert.Empty(clients.Failures);
-    }
-
-    private static async Task RestartAllAsync(string home)
-    {
-        Assert.Contains("roll through 0.6", (await Today.TryKvAsync(home, "restart --rolling")).Error);
-        await Today.KvAsync(home, "restart");
-    }
-
     /// <summary>With kv, over HTTP and over Orleans.</summary>
     private static async Task UseAsync(ReleasedProgram clients, string home, IEnumerable<string> addresses)
     {
@@ -194,15 +113,5 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await Today.KvAsync(home, "clear --yes");
         await Today.KvAsync(home, $"restore {home}/backup");
         Assert.Equal("kept", await Today.KvAsync(home, "get _/mine"));
-    }
-
-    private static async Task RestartAsync(LocalCluster cluster, Node node, ReleasedProgram program, Load load)
-    {
-        Assert.Equal(0, await node.TerminateAsync());
-        node.Program = program.Node;
-        await cluster.BringBackAsync(node);
-        await cluster.CaughtUpAsync(node, underLoad: true);
-        await node.JoinedAsync();
-        await load.GoOnAsync(writes: 100, TimeSpan.FromSeconds(2));
     }
 }

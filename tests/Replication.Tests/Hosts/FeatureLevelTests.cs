@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using OrleansKv.Consensus;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Storage;
@@ -6,7 +8,7 @@ using OrleansKv.TestKit.Stores;
 namespace OrleansKv.Replication.Hosts;
 
 /// <summary>Feature levels on real streams and disks. The simulation has the scenarios of an upgrade.</summary>
-/// <remarks>docs/internals/protocol/versions.md, R59 and R146.</remarks>
+/// <remarks>docs/internals/protocol/versions.md, R59, R146 and R185.</remarks>
 public sealed class FeatureLevelTests
 {
     [Fact, Trait("Tier", "2")]
@@ -25,6 +27,32 @@ public sealed class FeatureLevelTests
         Assert.Equal(FeatureLevel.Latest, cluster.Disks["A"].Level);
     }
 
+    /// <summary>In place of B runs a server that rejects every hello, as releases before 2.0 do.</summary>
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_node_names_a_peer_of_an_older_release_and_keeps_the_level_of_its_disk(bool isFormed)
+    {
+        await using var cluster = new HostCluster("A", "B");
+        if (isFormed) await cluster.FormAsync();
+        foreach (var name in cluster.Hosts.Keys.ToArray()) await cluster.StopAsync(name);
+        cluster.Disks["A"].Level = FeatureLevel.Oldest - 1;
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls($"http://{cluster.PeerAddress("B")}");
+        await using var older = builder.Build();
+        older.Run(context => Task.FromResult(context.Response.StatusCode = 400));
+        await older.StartAsync();
+
+        await cluster.StartAsync("A");
+        await Poll.UntilAsync("A names B", () => cluster["A"].Status.ProblemCode == ProblemCodes.OlderNodes);
+        Assert.Contains("release before 2.0 on B", cluster["A"].Status.Problem, StringComparison.Ordinal);
+        Assert.Equal(FeatureLevel.Oldest - 1, cluster.Disks["A"].Level);
+
+        await older.StopAsync();
+        await cluster.StartAsync("B");
+        await cluster.ReadyAsync("A", "B");
+        Assert.Equal(FeatureLevel.Latest, cluster.Disks["A"].Level);
+    }
+
     [Fact]
     public async Task Nothing_is_exchanged_with_an_older_program()
     {
@@ -33,6 +61,7 @@ public sealed class FeatureLevelTests
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerServer.StreamPath);
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new(PeerServer.Protocol));
+        request.Headers.Add(PeerServer.LevelHeader, $"{FeatureLevel.Oldest - 1}");
         using var answer = await http.SendAsync(request).Soon();
         Assert.Equal(System.Net.HttpStatusCode.Conflict, answer.StatusCode);
     }

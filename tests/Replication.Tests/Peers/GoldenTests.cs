@@ -141,8 +141,8 @@ public sealed class GoldenTests
         { new PeerReply.HandedOver([(Name, Second)], "z"), "21" + "01" + KeyHex + BallotHex + "017A" },
         { new PeerReply.VotersChanged(new(new(6), false, "gone", true)), "22" + "06000000" + "00" + GoneHex + "01" },
         {
-            new PeerReply.Heads(new(new(4, 5), 2, "z"), 300, true, 4),
-            "24" + "0400000000000000" + "0500000000000000" + "02000000" + "017A" + "AC02" + "01" + "04"
+            new PeerReply.Heads(new(new(4, 5), 2, "z"), 300, true),
+            "24" + "0400000000000000" + "0500000000000000" + "02000000" + "017A" + "AC02" + "01"
         },
         {
             new PeerReply.Copied([new(Name, 3, Second, new(3, 7, Some, 0, 7, []))], "z"),
@@ -227,7 +227,7 @@ public sealed class GoldenTests
     {
         {
             new(B, Disk, "A,B", false, null) { Starts = StartHistory.First(Other) },
-            "02" + "02" + DiskHex + "03412C42" + "00" + "00" + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00"
+            "03" + "02" + DiskHex + "03412C42" + "00" + "00" + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00"
         },
         {
             new(A, Disk, "A,B", true, new(Other, 1, [new(A, Disk), new(B, Other)]), Other)
@@ -236,7 +236,7 @@ public sealed class GoldenTests
                 IsLost = true,
                 Seen = new(B, Other, 3, Disk, 300),
             },
-            "02" + "01" + DiskHex + "03412C42" + "01"
+            "03" + "01" + DiskHex + "03412C42" + "01"
                 + "01" + OtherHex + "01" + "02" + "01" + DiskHex + "02" + OtherHex
                 + OtherHex + "AC02" + "02" + OtherHex + "AD02" + DiskHex + "00"
                 + "01" + "01" + "02" + OtherHex + "03" + DiskHex + "AC02"
@@ -250,7 +250,7 @@ public sealed class GoldenTests
             {
                 Starts = StartHistory.First(Other),
             },
-            "02" + "01" + DiskHex + "03412C42" + "01"
+            "03" + "01" + DiskHex + "03412C42" + "01"
                 + "01" + OtherHex + "02" + "81" + "01" + DiskHex + "01" + "01" + "02" + OtherHex + "01"
                 + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00"
         },
@@ -260,7 +260,7 @@ public sealed class GoldenTests
                 Starts = StartHistory.First(Other),
                 Invites = Disk,
             },
-            "02" + "01" + DiskHex + "03412C42" + "01"
+            "03" + "01" + DiskHex + "03412C42" + "01"
                 + "01" + OtherHex + "02" + "81" + "01" + DiskHex + "01" + "02" + "01" + "02" + OtherHex + "02"
                 + NobodyHex + "01" + "01" + OtherHex + "00" + "00" + "00" + DiskHex
         },

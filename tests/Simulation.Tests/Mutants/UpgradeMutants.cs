@@ -1,6 +1,5 @@
 using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Peers;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -10,20 +9,16 @@ internal static class UpgradeMutants
 {
     public static IEnumerable<Mutant> All =>
     [
-        Wrong("an older disk enters the level by itself", "among-older-nodes",
-            new(typeof(LevelRaiser), "NextAsync", "(await SurveyAsync(quorum)).Permits(quorum)", "knownToAll == 0")),
+        Wrong("an older disk enters the level by itself", "upgrade-during-change",
+            new(typeof(LevelRaiser), "Next", "Survey(quorum).Permits(quorum)", "knownToAll == 0")),
         Wrong("an older disk waits for all voters", "dead-before-upgrade",
             new(typeof(UpgradeSurvey), "Permits", "quorum.Old.HasMajority(Upgraded)", "quorum.Members == Upgraded")),
-        Wrong("a node that still serves an older release counts as upgraded", "three-releases",
-            new(typeof(LevelRaiser), "SurveyAsync", "voters.Releases.Current", "all")),
-        Wrong("an older disk votes", "three-releases",
+        Wrong("a node of an older release counts as absent", "upgrade-during-change",
+            new(typeof(LevelRaiser), "Survey", "- Older", "")),
+        Wrong("an older disk votes", "upgrade-during-change",
             new(typeof(Voters), "HasVote", "&& !AwaitsUpgrade", "")),
-        Wrong("a node with an older disk reads from its peers", "waits-beside-a-majority",
-            new(typeof(PeerLink), "IsReachable", "&& !_self.AwaitsUpgrade", "")),
-        Wrong("a node counts the answers of an older release", "entered-alone",
-            new(typeof(PeerConnection), "RunStreamAsync", "!stream.Release.Suits(self.Level)", "self.Level < 0")),
-        Wrong("a node serves with 0.6 while that serves an older release", "entered-alone",
-            new(typeof(Voters), "AwaitsUpgrade", "|| OlderNodesCanDecide", "")),
+        Wrong("an older disk without a vote never enters the level", "outdated-older-disk",
+            new(typeof(LevelRaiser), "Next", "!voters.IsChecked", "!voters.IsChecked || voters.IsNonVoter")),
         Wrong("an upgrade waits for new voters that are gone", "upgrade-during-change",
             new(typeof(UpgradeSurvey), "Permits", "| Absent", "")),
     ];

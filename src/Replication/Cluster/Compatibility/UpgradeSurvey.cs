@@ -6,8 +6,8 @@ namespace OrleansKv.Replication.Cluster;
 /// What a node knows about the releases of all voters, including itself. Decides, without I/O, whether its disk may
 /// leave the feature level of an older release (rule R146).
 /// </summary>
-/// <param name="Upgraded">Nodes that refuse older programs: they run this release, or are at its level.</param>
-/// <param name="Absent">Nodes that do not answer.</param>
+/// <param name="Upgraded">Nodes that run this release on their registered disks.</param>
+/// <param name="Absent">Nodes that do not answer, not even as an older release.</param>
 /// <param name="WithoutDisk">Nodes that answer, but whose registered disk is gone.</param>
 internal sealed record UpgradeSurvey(NodeSet Upgraded, NodeSet Absent, NodeSet WithoutDisk)
 {

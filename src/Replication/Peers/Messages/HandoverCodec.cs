@@ -84,12 +84,10 @@ internal static class HandoverCodec
         to.Text(reply.Of.Last ?? "");
         to.Number(reply.LastChange);
         to.Flag(reply.IsSorted);
-        to.Number(reply.Level);
     }
 
     public static PeerReply.Heads ReadHeads(ref ByteReader from) => new(
-        new(new(from.UInt64(), from.UInt64()), (int)from.UInt32(), ReadKey(ref from)), from.Number(), from.Flag(),
-        (int)Math.Min(from.Number(), FeatureLevel.Latest));
+        new(new(from.UInt64(), from.UInt64()), (int)from.UInt32(), ReadKey(ref from)), from.Number(), from.Flag());
 
     public static void Write(ByteWriter to, PeerRequest.Copy request)
     {

@@ -156,8 +156,7 @@ public abstract record PeerReply
     /// <summary>A digest of the keys and accepted ballots of a range of rows.</summary>
     /// <param name="LastChange">The last change number of the replica, before the rows were read.</param>
     /// <param name="IsSorted">See <see cref="IAcceptorStore.IsMostlySorted"/>.</param>
-    /// <param name="Level">The feature level of its disk.</param>
-    internal sealed record Heads(HeadDigest Of, long LastChange, bool IsSorted, int Level) : PeerReply;
+    internal sealed record Heads(HeadDigest Of, long LastChange, bool IsSorted) : PeerReply;
 
     /// <summary>A page of entries for a replica that copies this one in key order.</summary>
     /// <param name="Held">An accept for each row with an entry of the current clear epoch, in byte order.</param>

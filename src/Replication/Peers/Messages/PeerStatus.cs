@@ -28,6 +28,6 @@ public sealed record PeerStatus(
     /// <summary>The lowest version of the history policies that the node's writes use; 0 for none.</summary>
     public long UsedPolicies { get; init; }
 
-    /// <summary>The node's speed measurements. Only pongs have them, and only from releases after 0.7.</summary>
+    /// <summary>The node's speed measurements. Only pongs have them.</summary>
     internal SpeedReport? Speed { get; init; }
 }

@@ -2,10 +2,7 @@ using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Peers;
 
-/// <summary>
-/// A node's measurements of its own speed and its peers' (rule R157). It is sent in pongs, but only to peers that have
-/// asked for it, because release 0.7 cannot decode it and would end the stream.
-/// </summary>
+/// <summary>A node's measurements of its own speed and its peers' (rule R157). It is sent in pongs.</summary>
 internal sealed record SpeedReport
 {
     /// <summary>The peers that answer this node much later than a majority does.</summary>

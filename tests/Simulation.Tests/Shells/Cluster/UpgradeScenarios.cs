@@ -6,7 +6,7 @@ namespace OrleansKv.Simulation.Shells;
 /// <summary>When a disk of an older release enters today's feature level, and what it does before (R146).</summary>
 internal static class UpgradeScenarios
 {
-    private const int OldLevel = 4;
+    private const int OldLevel = FeatureLevel.Oldest - 1;
 
     /// <summary>Milliseconds in which a node would have entered the level many times over.</summary>
     private const int AWhile = 4000;
@@ -28,56 +28,59 @@ internal static class UpgradeScenarios
         stage.Expect('C', key, 3);
     }
 
-    /// <summary>
-    /// B runs 0.6 and still serves C, which is older and would ignore what level 5 has added. So B does not count.
-    /// </summary>
-    public static void ThreeReleases(Stage stage)
+    /// <summary>The first node of a rolling update goes back to the older release, and serves there again.</summary>
+    public static void RollingUpdateIsUndone(Stage stage)
     {
         var key = Begin(stage, "ABC");
-        Restart(stage, "B", Release.PreviousAtLevel4);
-        stage.Crash("C");
         Upgrade(stage, "A");
-        ExpectWaiting(stage, 'A', ProblemCodes.NoMajority);
-        Restart(stage, "C", Release.Older);
+        stage.Write('B', key, 2);
         ExpectWaiting(stage, 'A', ProblemCodes.OlderNodes);
-        stage.Write('C', key, 2);
-        Restart(stage, "C", Release.PreviousAtLevel4);
+        stage.Crash("C");
+        ExpectWaiting(stage, 'A', ProblemCodes.NoMajority);
+        Restart(stage, "A", isOlder: true);
         stage.Expect('A', key, 2);
     }
 
-    /// <summary>A majority of 0.6 would answer a node without a vote, which must not ask it.</summary>
-    public static void WaitsBesideAMajority(Stage stage)
+    /// <summary>A returns when only one upgraded node is up. Its older disk must not copy that node's rows.</summary>
+    public static void LateDisk(Stage stage)
     {
-        Begin(stage, "ABCDE");
-        Restart(stage, "BCD", Release.PreviousAtLevel4);
-        stage.Crash("E");
+        var key = Begin(stage, "ABCDE");
+        stage.Crash("ABCDE");
+        Upgrade(stage, "BCD");
+        stage.Write('B', key, 2);
+        stage.Crash("CD");
+        var before = stage['A'].Disk.Content.LastChange;
         Upgrade(stage, "A");
         ExpectWaiting(stage, 'A', ProblemCodes.NoMajority);
+        if (stage['A'].Disk.Content.LastChange != before) throw new Violation(key, "an older disk stores new rows");
+        Upgrade(stage, "E");
+        stage.Expect('A', key, 2);
     }
 
-    /// <summary>A was down when B entered level 5 under 0.6, and C is gone for good.</summary>
-    public static void BesideThePreviousRelease(Stage stage)
+    /// <summary>A copy from before the upgrade is put back. It has no vote, but its node serves its clients.</summary>
+    public static void OutdatedOlderDisk(Stage stage)
     {
         var key = Begin(stage, "ABC");
-        stage.Crash("C");
-        Restart(stage, "B", Release.Previous);
+        var copy = stage['A'].Disk.Content.Copy();
+        Upgrade(stage, "ABC");
+        stage.Write('A', key, 2);
+        stage['A'].GoBackward(copy);
         Upgrade(stage, "A");
-        stage.Expect('A', key, 1);
+        stage.Pass(AWhile);
+        var read = stage.Ask('A', host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
+        if (stage['A'].Host!.NoVoteReason is null || !Attempt.ValueOf(2).Equals((read as ReadResult.Found)?.Value))
+            throw new Violation(key, $"the copy reads {read}, and reports that {stage['A'].Host!.Status.Problem}");
     }
 
     /// <summary>A has entered the level, but B was rolled back before it did. A is down, and nothing worse.</summary>
     public static void EnteredAlone(Stage stage)
     {
         var key = Begin(stage, "ABC");
-        Restart(stage, "A", Release.Today);
-        foreach (var release in new[] { Release.Older, Release.PreviousAtLevel4 })
-        {
-            Restart(stage, "B", release);
-            stage.Write('C', key, 2);
-            stage.Pass(AWhile);
-            if (stage['A'].Host!.Status is not { Ready: false, ProblemCode: ProblemCodes.OlderNodes })
-                throw new Violation(null, "A serves while an older release commits, or does not name it");
-        }
+        Restart(stage, "A", isOlder: false);
+        stage.Write('C', key, 2);
+        stage.Pass(AWhile);
+        if (stage['A'].Host!.Status is not { Ready: false, ProblemCode: ProblemCodes.OlderNodes })
+            throw new Violation(null, "A serves while an older release commits, or does not name it");
         Upgrade(stage, "B");
         stage.Expect('A', key, 2);
     }
@@ -110,22 +113,22 @@ internal static class UpgradeScenarios
     }
 
     /// <summary>Starts today's release on the disks of an older one.</summary>
-    public static void Upgrade(Stage stage, string names) => Restart(stage, names, Release.Today, OldLevel);
+    public static void Upgrade(Stage stage, string names) => Restart(stage, names, isOlder: false, OldLevel);
 
     /// <returns>A key that the older release has set to 1.</returns>
     private static Key Begin(Stage stage, string names)
     {
-        Restart(stage, names, Release.Older);
+        Restart(stage, names, isOlder: true);
         stage.Write('A', stage.World.Keys[0], 1);
         return stage.World.Keys[0];
     }
 
-    private static void Restart(Stage stage, string names, Release release, int level = FeatureLevel.Latest)
+    private static void Restart(Stage stage, string names, bool isOlder, int level = FeatureLevel.Latest)
     {
         foreach (var node in names.Select(name => stage[name]))
         {
             if (node.Process is not null) node.Crash();
-            node.Release = release;
+            node.IsOlder = isOlder;
             node.Disk.Content.Level = level;
         }
         stage.Start(names);

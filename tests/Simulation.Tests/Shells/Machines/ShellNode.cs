@@ -20,8 +20,11 @@ internal sealed class ShellNode
     public NodeId Id { get; }
     public SimulatedDisk Disk { get; }
 
-    /// <summary>Changed only while the node is down.</summary>
-    public Release Release { get; set; } = Release.Today;
+    /// <summary>
+    /// Whether the node stands for a release before 2.0. It runs today's code, but exchanges hellos only with other
+    /// such nodes. <c>UpgradeTests</c> has the real releases. Changed only while the node is down.
+    /// </summary>
+    public bool IsOlder { get; set; }
 
     /// <summary>Null while it is down.</summary>
     public Process? Process { get; private set; }

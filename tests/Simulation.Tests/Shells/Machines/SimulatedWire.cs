@@ -15,18 +15,16 @@ internal sealed class SimulatedWire(
     public async Task<Hello> IntroduceAsync(Hello mine, CancellationToken cancellation)
     {
         var sent = mine.Encode();
-        var answer = await world.Network.CallAsync(_self, peer, there => there.MeetAsync(sent));
+        var answer = await world.Network.CallAsync(_self, peer, there =>
+            node.IsOlder == peer.IsOlder ? there.MeetAsync(sent) : throw new OlderReleaseException());
         return Hello.Decode(answer);
     }
 
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
         var connection = await world.Network.CallAsync(_self, peer, there =>
-            node.Release.IsRefusedBy(peer.Release)
-                ? throw new HttpRequestException("409")
-                : Task.FromResult(there.Accept(_self)));
-        var release = node.Release == Release.Today ? peer.Release.Announced : PeerRelease.This;
-        return new OpenStream(connection, process, sender) { Release = release };
+            node.IsOlder == peer.IsOlder ? Task.FromResult(there.Accept(_self)) : throw new OlderReleaseException());
+        return new OpenStream(connection, process, sender);
     }
 
     public void Dispose()
@@ -46,7 +44,7 @@ internal sealed class SimulatedWire(
 
         public PipeReader Input => _connection.ToClient.Reader;
 
-        public required PeerRelease Release { get; init; }
+        public int Level => FeatureLevel.Latest;
 
         public ValueTask DisposeAsync()
         {
@@ -89,7 +87,7 @@ internal sealed class SimulatedServer(
 
     private async Task ServeAsync(Connection connection, FrameIdentity identity)
     {
-        var session = new PeerSession(_self, identity, logs.CreateLogger("session")) { SendsSpeed = true };
+        var session = new PeerSession(_self, identity, logs.CreateLogger("session"));
         var output = new SendingStream(connection.ToClient, process);
         try
         {
@@ -192,8 +190,6 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
                 if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
-            if (answer is PeerReply.Heads heads && node.Release.DiskLevel is { } level)
-                answer = heads with { Level = level };
             if (delay > 0) process.Schedule(delay, () => reply(answer));
             else reply(answer);
         });
