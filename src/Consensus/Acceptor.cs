@@ -9,7 +9,7 @@ public readonly record struct Step(ReplicaState State, Register? Row, Reply Repl
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
 /// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
-/// R78, R147 and R165.
+/// R78, R147, R165 and R190.
 /// </summary>
 public static class Acceptor
 {
@@ -99,6 +99,7 @@ public static class Acceptor
             Request.Erase erase => OnErase(state, row, erase),
             Request.InstallEpoch => new(state, row, new Reply.CurrentEpoch(state.Epoch)),
             Request.Seal seal => OnSeal(state, row, seal),
+            Request.Reconcile reconcile => OnReconcile(state, row, reconcile),
             Request.PrepareShare prepare => OnPrepareShare(state, row, prepare),
             _ => throw new InvalidOperationException($"Request {request.GetType().Name} is unknown."),
         };
@@ -147,6 +148,20 @@ public static class Acceptor
         Raise(state with { Seal = Ballot.Max(state.Seal, m.Ballot) }, row, m.Revision);
 
     /// <summary>
+    /// Records that the replica lacks nothing below a ballot. Its own seal completes the majority that refuses all
+    /// lower ballots, so both are stored in one step (rule R190).
+    /// </summary>
+    private static Step OnReconcile(ReplicaState state, Register? row, Request.Reconcile m)
+    {
+        var next = state with
+        {
+            Seal = Ballot.Max(state.Seal, m.Ballot),
+            Reconciled = Ballot.Max(state.Reconciled, m.Ballot),
+        };
+        return new(next, row, new Reply.CurrentEpoch(state.Epoch));
+    }
+
+    /// <summary>
     /// Returns the state in which the keys are divided among the given voters. Promises that were made for another
     /// division are replaced by one promise for all keys, the seal. If both divisions counted, a key could have two
     /// owners (rule R78).
@@ -179,7 +194,7 @@ public static class Acceptor
 
         // Cleared and erased entries count too, or the key could be given one of their revisions again (rule R14).
         var revision = Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision);
-        var reply = new Reply.Promise(accepted, entry, revision);
+        var reply = new Reply.Promise(accepted, entry, revision) { Reconciled = state.Reconciled };
         if (m.Ballot == promised) return new(state, row, reply);
         return new(state, new Register(m.Ballot, row?.Accepted ?? Ballot.None, row?.Entry), reply);
     }

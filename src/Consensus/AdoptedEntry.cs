@@ -1,12 +1,17 @@
 namespace OrleansKv.Consensus;
 
-/// <summary>Collects a prepare's promises and adopts the entry with the highest accepted ballot (rule R6).</summary>
+/// <summary>
+/// Collects a prepare's promises and adopts the entry with the highest accepted ballot (rule R6), unless a reconciled
+/// replica rules that entry out (rule R191).
+/// </summary>
 public sealed class AdoptedEntry
 {
-    /// <summary>The ballot of <see cref="Entry"/>.</summary>
-    public Ballot Accepted { get; private set; }
+    private ReportedEntry _best;
 
-    /// <summary>The entry with the highest accepted ballot; null when no promise had an entry.</summary>
+    /// <summary>The ballot of <see cref="Entry"/>.</summary>
+    public Ballot Accepted => _best.Accepted;
+
+    /// <summary>The adopted entry; null if the key has none.</summary>
     public Entry? Entry { get; private set; }
 
     /// <summary>
@@ -17,7 +22,7 @@ public sealed class AdoptedEntry
 
     public void Clear()
     {
-        Accepted = Ballot.None;
+        _best = default;
         Entry = null;
         HighestRevision = 0;
     }
@@ -26,9 +31,10 @@ public sealed class AdoptedEntry
     {
         HighestRevision = Math.Max(HighestRevision, promise.Revision);
 
-        // The entry with the highest ballot builds on every chosen one. Adopting another could lose a write (rule R6).
-        if (promise.Accepted <= Accepted) return;
-        Accepted = promise.Accepted;
+        // The preferred entry builds on every chosen one. Adopting another could lose a write (rule R6).
+        var reported = new ReportedEntry(promise.Accepted, promise.Reconciled);
+        if (!reported.IsPreferredTo(_best)) return;
+        _best = reported;
         Entry = promise.Entry;
     }
 }

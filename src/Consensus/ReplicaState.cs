@@ -12,8 +12,14 @@ public readonly record struct ReplicaState(long Epoch, Floor Floor)
         init => _shares = value.Terms.IsEmpty ? null : value;
     }
 
-    /// <summary>A ballot promised for every key, to end all older terms (rules R74 and R78); none at first.</summary>
+    /// <summary>A ballot promised for every key, to end older terms (rules R74, R78, R190); none at first.</summary>
     public Ballot Seal { get; init; }
+
+    /// <summary>
+    /// The ballot below which this replica lacks nothing: it has every entry that is or will be chosen under a lower
+    /// ballot, or a later entry of the same key (rule R190). None at first.
+    /// </summary>
+    public Ballot Reconciled { get; init; }
 
     public static readonly ReplicaState Initial = new(1, default);
 }

@@ -10,7 +10,11 @@ public abstract record Reply
     /// <summary>Grants a prepare, and reports what the replica has accepted for the key.</summary>
     /// <param name="Accepted">None when the register is absent, only promised, or of an older epoch.</param>
     /// <param name="Revision">The highest revision this replica knows for the key: its entry's or its floor's.</param>
-    public sealed record Promise(Ballot Accepted, Entry? Entry, long Revision) : Reply;
+    public sealed record Promise(Ballot Accepted, Entry? Entry, long Revision) : Reply
+    {
+        /// <inheritdoc cref="ReplicaState.Reconciled"/>
+        public Ballot Reconciled { get; init; }
+    }
 
     public sealed record Acceptance : Reply
     {

@@ -72,9 +72,15 @@ public abstract record Request(long Epoch)
 
     /// <summary>
     /// Asks a replica to promise a ballot for every key, and to raise its lower bound for new revisions (rule R75).
-    /// Sent with each request for a page of keys during a change of voters.
+    /// Sent with each request for a page of keys during a change of voters, and to end an absent node's terms (R190).
     /// </summary>
     public sealed record Seal(long Epoch, Ballot Ballot, long Revision) : Request(Epoch);
+
+    /// <summary>
+    /// Has a node's own replica store a seal, and record that it lacks nothing below it (rule R190). Never sent to a
+    /// peer: only the node itself knows what it has copied.
+    /// </summary>
+    public sealed record Reconcile(long Epoch, Ballot Ballot) : Request(Epoch);
 
     /// <summary>Moves the replica to this clear epoch, durably (rule R24).</summary>
     public sealed record InstallEpoch(long Epoch) : Request(Epoch);

@@ -42,9 +42,10 @@ internal sealed class LocalNode(
 
     public NodeId? Saw(FrameStamp stamp)
     {
-        var sender = voters.Saw(stamp);
-        if (sender is { } peer) arrival.NoteFrameFrom(peer);
-        return sender;
+        if (voters.Saw(stamp) is not { } peer) return null;
+        arrival.NoteFrameFrom(peer);
+        background.Absent.NoteFrameFrom(peer);
+        return peer;
     }
 
     /// <summary>Answers a consensus request. A read of a key in memory is answered on the calling thread.</summary>
@@ -84,6 +85,7 @@ internal sealed class LocalNode(
         // A disk without a vote may have lost promises, so it must not be part of any majority (rule R36).
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCurrent => CatchingUp,
+        PeerRequest.Protocol { Request: Request.Seal } when !background.CatchUp.MayBeSealed => CatchingUp,
         PeerRequest.HandOver or PeerRequest.Heads { Seal: not null } when background.CatchUp.IsBehind => CatchingUp,
         _ => null,
     };

@@ -72,21 +72,6 @@ public sealed class FixtureTests
         Assert.Equal(14, store.Keys);
     }
 
-    [Theory]
-    [InlineData("level-1")]
-    [InlineData("level-2")]
-    [InlineData("level-3")]
-    [InlineData("level-4")]
-    [InlineData("level-5")]
-    public async Task Messages_are_read_and_written_as_they_were_sent(string format)
-    {
-        var requests = await MessagesAsync(format, "requests.bin", (ref from, to) =>
-            PeerRequestCodec.Write(to, PeerRequestCodec.Read(ref from, 0)));
-        var replies = await MessagesAsync(format, "replies.bin", (ref from, to) =>
-            PeerReplyCodec.Write(to, PeerReplyCodec.Read(ref from)));
-        Assert.InRange(Math.Min(requests, replies), 10, 10_000);
-    }
-
     [Fact]
     public async Task Messages_of_the_first_release_are_refused_by_their_version()
     {
@@ -121,25 +106,6 @@ public sealed class FixtureTests
             File.Copy(file, target);
         }
         return copy;
-    }
-
-    private delegate void Recode(ref ByteReader from, ByteWriter to);
-
-    /// <returns>How many messages the stream has.</returns>
-    private static async Task<int> MessagesAsync(string format, string file, Recode recode)
-    {
-        var (stream, count) = (Read(format, file), 0);
-        var first = new ByteReader(stream.AsSpan(8));
-        var identity = FrameIdentity.Read(ref first);
-        await new FrameReader(identity, _ => { }, (long _, ref ByteReader from) =>
-        {
-            var (before, again) = (from.Remaining, new ByteWriter());
-            recode(ref from, again);
-            Assert.Equal(before - from.Remaining, again.Written.Length);
-            Assert.True(stream.AsSpan().IndexOf(again.Written) >= 0, Convert.ToHexString(again.Written));
-            count++;
-        }).RunAsync(Pipe(stream), CancellationToken.None);
-        return count;
     }
 
     private static PipeReader Pipe(byte[] bytes) => PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes));

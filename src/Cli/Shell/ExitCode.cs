@@ -53,7 +53,7 @@ internal static class ExitCode
              node: canceled, or finished but a new node is not serving;
              lock, elect: not acquired in time)
           4  no node could serve the request: definitely not applied
-          5  outcome unknown: the change may have taken effect, or may do so later
+          5  outcome unknown: the change may have taken effect, or may in the next seconds
           6  an internal error in a node or in this tool
           7  verify: replicas differ and could not be repaired;
              doctor: a problem was found

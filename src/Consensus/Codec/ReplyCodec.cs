@@ -26,6 +26,7 @@ public static class ReplyCodec
                 EntryCodec.Write(to, m.Accepted);
                 EntryCodec.WriteOptional(to, m.Entry);
                 to.Number(m.Revision);
+                EntryCodec.Write(to, m.Reconciled);
                 break;
             case Reply.Acceptance:
                 to.Byte((byte)Kind.Acceptance);
@@ -87,7 +88,7 @@ public static class ReplyCodec
         var entry = EntryCodec.ReadOptional(ref from);
         if (accepted.IsNone != entry is null)
             throw new CodecException("A promise has an entry without a ballot, or a ballot without an entry.");
-        return new(accepted, entry, from.Number());
+        return new(accepted, entry, from.Number()) { Reconciled = EntryCodec.ReadBallot(ref from) };
     }
 
     /// <summary>

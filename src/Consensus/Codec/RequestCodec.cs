@@ -19,6 +19,7 @@ public static class RequestCodec
         ReadWithPromise = 11,
         PrepareWholeShare = 12,
         AcceptWithHints = 13,
+        Seal = 14,
     }
 
     public static void Write(ByteWriter to, Request request)
@@ -61,6 +62,10 @@ public static class RequestCodec
                 EntryCodec.Write(to, m.Ballot);
                 to.UInt32(m.Voters.Bits);
                 break;
+            case Request.Seal m:
+                to.Byte((byte)Kind.Seal);
+                WriteSeal(to, m);
+                break;
             default:
                 throw new InvalidOperationException($"Request {request.GetType().Name} has no format.");
         }
@@ -72,6 +77,7 @@ public static class RequestCodec
         if (kind == Kind.AskEpoch) return new Request.AskEpoch();
         if (kind == Kind.InstallEpoch) return new Request.InstallEpoch(from.Number());
         if (kind == Kind.RaiseFloor) return new Request.RaiseFloor(ReadFloor(ref from));
+        if (kind == Kind.Seal) return ReadSeal(ref from);
         if (kind == Kind.PrepareShare) return ReadPrepareShare(ref from, ShareScope.NewKeys);
         if (kind == Kind.PrepareApplicationShare) return ReadPrepareShare(ref from, ShareScope.NewKeysOfApplications);
         if (kind == Kind.PrepareWholeShare) return ReadPrepareShare(ref from, ShareScope.AllKeys);
@@ -96,6 +102,17 @@ public static class RequestCodec
             _ => throw new CodecException($"Request kind {(byte)kind} is unknown."),
         };
     }
+
+    /// <summary>Writes the fields of a seal, which the requests of a handover also carry.</summary>
+    public static void WriteSeal(ByteWriter to, Request.Seal seal)
+    {
+        to.Number(seal.Epoch);
+        EntryCodec.Write(to, seal.Ballot);
+        to.Number(seal.Revision);
+    }
+
+    public static Request.Seal ReadSeal(ref ByteReader from) =>
+        new(from.Number(), EntryCodec.ReadBallot(ref from), from.Number());
 
     private static Kind KindOf(ShareScope scope) => scope switch
     {

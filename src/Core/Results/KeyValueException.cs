@@ -48,15 +48,15 @@ public sealed class InsufficientStorageException(string reason)
     : KeyValueException($"The change was not applied: {reason}");
 
 /// <summary>
-/// The change may have taken effect, or may still take effect. A retry is safe if the change is conditional on a
+/// The change may have taken effect, or may in the next seconds. A retry is safe if the change is conditional on a
 /// revision, or if you gave it an idempotency key. UpdateAsync and UpdateManyAsync have neither: a second call may
 /// apply its function again, unless the function recognizes its own earlier change. To learn the outcome without a
-/// retry, read the key with <see cref="Consistency.Settled"/>; after a plain read, the change can still take effect.
+/// retry, read the key with <see cref="Consistency.Settled"/>, which decides the change immediately.
 /// </summary>
 public sealed class OutcomeUnknownException(string reason)
     : KeyValueException(
-        "The change may have taken effect, or may take effect later (for a key, read it with Consistency.Settled to "
-        + $"find out): {reason}")
+        "The change may have taken effect, or may in the next seconds (for a key, read it with Consistency.Settled "
+        + $"to find out): {reason}")
 {
     /// <summary>
     /// Whether the store may have forgotten the change's id, so that a retry could apply the change twice. If so, read

@@ -32,6 +32,7 @@ internal sealed class BackgroundWork
     private readonly WatchHub _watches;
     private readonly CommitMonitor _commits;
     private readonly SharePreparer _sharePreparer;
+    private readonly Reconciler _reconciler;
     private readonly Expirer _expirer;
     private readonly ControlKeySettler _settler;
     private readonly FileWatch? _files;
@@ -59,7 +60,9 @@ internal sealed class BackgroundWork
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
         SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, sampleSaturation, log);
-        _sharePreparer = new(cluster, replica.Store, links, CatchUp);
+        _sharePreparer = new(cluster, replica.Store, links, CatchUp, new(cluster, operations.Maintenance));
+        Absent = new(cluster);
+        _reconciler = new(cluster, replica, CatchUp, Absent, log);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);
@@ -88,6 +91,8 @@ internal sealed class BackgroundWork
     public LoopRunner Loops { get; }
 
     public CatchUpService CatchUp { get; }
+
+    public AbsentVoters Absent { get; }
 
     public SlowNodeDetector SlowNodes { get; }
 
@@ -120,7 +125,10 @@ internal sealed class BackgroundWork
             var epoch = _replica.Store.State.Epoch;
             var hasErasedCleared = _rows.HasErasedCleared;
             var state = _replica.Store.State;
-            return new(state.Epoch, state.Floor.Revision, hasErasedCleared && state.Epoch == epoch);
+            return new(state.Epoch, state.Floor.Revision, hasErasedCleared && state.Epoch == epoch)
+            {
+                Reconciled = state.Reconciled,
+            };
         }
     }
 
@@ -128,6 +136,7 @@ internal sealed class BackgroundWork
     public Task RunAsync(Func<bool> hasMajority, Func<Func<Task>, Task> runInBackground) => Task.WhenAll(
         runInBackground(RunDiskLoopsAsync),
         LoopAsync("preparing its share of the keys", _sharePreparer.RunAsync),
+        LoopAsync("deciding the unfinished writes of absent nodes", _reconciler.RunAsync),
         LoopAsync("following changes of the voters", Driver.RunAsync),
         _watches.RunAsync(Loops, _stop),
         LoopAsync("raising the feature level", Levels.RunAsync),

@@ -42,6 +42,9 @@ internal sealed class CatchUpService(
     public bool IsBehind =>
         IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted - cluster.Replicas.Avoided);
 
+    /// <summary>Whether this replica has missed so little that a seal would cause few repairs.</summary>
+    public bool MayBeSealed => IsCurrent && !IsBehind;
+
     /// <summary>
     /// Whether this disk was added to the cluster and has not caught up yet. Such a node votes, but owns no keys,
     /// serves no watches and erases nothing. A restart recognizes this state, because only a caught-up disk is ever

@@ -34,6 +34,12 @@ internal sealed class PeerCatchUp(
     /// <summary>The most consecutive repairs of one key; after that, the page is retried later.</summary>
     private const int MaxRepairs = 3;
 
+    /// <summary>How many catch-up intervals <see cref="AwaitCopyAsync"/> waits before it gives up.</summary>
+    private const int MaxCopyWait = 10;
+
+    /// <summary>Milliseconds between two checks whether a requested copy has ended.</summary>
+    private const int CopyPoll = 10;
+
     private const ConfigureAwaitOptions Quietly =
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
@@ -156,6 +162,21 @@ internal sealed class PeerCatchUp(
     /// Whether everything that the peer held when <see cref="AskForCopy"/> returned this ticket has been examined.
     /// </summary>
     public bool HasCopied(int asked) => _copiesDone >= asked;
+
+    /// <summary>Has the catch-up loop examine everything that the peer holds now, and waits for that.</summary>
+    /// <returns>False if it takes too long.</returns>
+    public async Task<bool> AwaitCopyAsync(CancellationToken cancellation)
+    {
+        var asked = AskForCopy();
+        var began = cluster.Clock.Now;
+        while (!HasCopied(asked))
+        {
+            var isLate = cluster.Clock.Now - began >= MaxCopyWait * cluster.Timing.CatchUp;
+            if (isLate || cancellation.IsCancellationRequested) return false;
+            await cluster.Clock.PauseAsync(CopyPoll, cancellation);
+        }
+        return true;
+    }
 
     /// <summary>Copies everything that the peer holds when it returns its last page.</summary>
     /// <param name="epoch">The clear epoch of the peer.</param>

@@ -12,15 +12,9 @@ namespace OrleansKv.Replication.Background;
 /// change (R78), each key needs its own prepare.
 /// </summary>
 internal sealed class SharePreparer(
-    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
+    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp, StrandedRows stranded)
 {
-    /// <summary>How many catch-up intervals to wait for the copy from a peer before skipping that peer.</summary>
-    private const int MaxWait = 10;
-
-    /// <summary>
-    /// Milliseconds between polls of a running copy, and the minimum between checks of whether a higher ballot has
-    /// superseded the term.
-    /// </summary>
+    /// <summary>The fewest milliseconds between checks of whether a higher ballot has superseded the term.</summary>
     private const int ShortPause = 10;
 
     /// <summary>
@@ -92,15 +86,22 @@ internal sealed class SharePreparer(
         // Which keys belong to this node depends on the voters, so no term is prepared while they change (rule R78).
         if (quorum.IsJoint) return null;
         var request = _unfinished = NextRequest(quorum.Members);
-        var floors = await Task.WhenAll(links.Select(link => PromiseAndCopyAsync(link, request, cancellation)));
-        var promised = NodeSet.Of(links.Where((_, i) => floors[i] is not null).Select(link => link.Node));
+        var points = await Task.WhenAll(links.Select(link => PromiseAndCopyAsync(link, request, cancellation)));
+        var promised = NodeSet.Of(links.Where((_, i) => points[i] is not null).Select(link => link.Node));
 
         // The term lets proposers start from this replica's rows. Unless those include everything that a majority had
         // accepted, a write could overwrite a chosen value without seeing it (rule R58).
         if (!quorum.IsMet(promised.With(cluster.Self))) return null;
         if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
+        var floor = points.Max(point => point?.Revision) ?? 0;
+        var share = new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = _pause.Wake };
+
+        // Nor may those rows include a write that failed while this node was away, or it would come back (rule R192).
+        foreach (var (link, point) in links.Zip(points))
+            if (point is not null && !await stranded.RepairAsync(link, point.Reconciled, share, quorum))
+                return null;
         _unfinished = null;
-        return new(request, quorum.ConfigurationEpoch, floors.Max() ?? 0) { Doubted = _pause.Wake };
+        return share;
     }
 
     /// <summary>
@@ -120,8 +121,8 @@ internal sealed class SharePreparer(
     /// Has a peer promise the term, and then catches up with everything that the peer had stored before. The peer's
     /// lower bound for new revisions is read last, so that it covers rows erased meanwhile.
     /// </summary>
-    /// <returns>The revision floor of the peer; null if it does not count for the majority.</returns>
-    private async Task<long?> PromiseAndCopyAsync(
+    /// <returns>The peer's state after the copy; null if it does not count for the majority.</returns>
+    private async Task<PeerReply.CopyPoint?> PromiseAndCopyAsync(
         PeerLink link, Request.PrepareShare request, CancellationToken cancellation)
     {
         if (!IsAwaited(link) || catchUp.For(link.Node) is not { } copy) return null;
@@ -129,26 +130,19 @@ internal sealed class SharePreparer(
 
         // The copy does not see cleared rows, so their revisions must be in the peer's floor before it begins. Later, a
         // write could replace such a row behind the copy, and neither the copy nor the floor would have its revision.
-        if (await FloorAsync(link, request) is null) return null;
-        var asked = copy.AskForCopy();
-        var began = cluster.Clock.Now;
-        while (!copy.HasCopied(asked))
-        {
-            var isLate = cluster.Clock.Now - began >= MaxWait * cluster.Timing.CatchUp;
-            if (isLate || cancellation.IsCancellationRequested) return null;
-            await cluster.Clock.PauseAsync(ShortPause, cancellation);
-        }
-        return await FloorAsync(link, request) is { } floor
+        if (await PointAsync(link, request) is null) return null;
+        if (!await copy.AwaitCopyAsync(cancellation)) return null;
+        return await PointAsync(link, request) is { } point
             && await PromisesAsync(link, request) // still: its floor may have risen above the term
-            ? floor
+            ? point
             : null;
     }
 
-    /// <returns>The peer's revision floor; null unless it has erased all rows from before the term's epoch.</returns>
-    private static async Task<long?> FloorAsync(PeerLink link, Request.PrepareShare request) =>
+    /// <returns>Null unless the peer has erased all rows from before the term's epoch.</returns>
+    private static async Task<PeerReply.CopyPoint?> PointAsync(PeerLink link, Request.PrepareShare request) =>
         await link.AskAsync(PeerRequest.AskCopyPoint.Instance) is PeerReply.CopyPoint { HasErasedCleared: true } point
         && point.Epoch == request.Epoch
-            ? point.Revision
+            ? point
             : null;
 
     private async Task<bool> PromisesAsync(IReplicaLink link, Request.PrepareShare request) =>

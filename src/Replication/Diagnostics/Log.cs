@@ -140,6 +140,9 @@ internal static partial class Log
         + "files in store/ hold data: exclude the data folder from cleanups and log rotation")]
     public static partial void LogReplaced(ILogger log, NodeId node);
 
+    [LoggerMessage(62, LogLevel.Information, "{Node} has decided all unfinished writes below term {Counter}")]
+    public static partial void Reconciled(ILogger log, NodeId node, long counter);
+
     [LoggerMessage(50, LogLevel.Warning, "{Node} reports many retries: {Problem}. It has refused {Refused} so far")]
     public static partial void ManyRetries(ILogger log, NodeId node, string problem, long refused);
 }

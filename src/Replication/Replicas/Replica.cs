@@ -121,6 +121,8 @@ public sealed class Replica : IDisposable
 
     internal RecentErasures Erasures { get; } = new();
 
+    internal PreparedTerms Prepared { get; } = new();
+
     internal ReplicaSnapshots Snapshots { get; }
 
     internal RowFetcher Rows { get; }
@@ -469,6 +471,7 @@ public sealed class Replica : IDisposable
                 ? Acceptor.Learn(state, row, chosen)
                 : Acceptor.On(state, row, request);
             state = step.State;
+            Prepared.Note(request);
 
             // Remember the erasure, or a copy that catch-up fetched earlier could bring the key back (rule R147).
             if (request is Request.Erase erase && step.Row is null && row?.Entry?.Epoch == erase.Epoch)

@@ -52,7 +52,7 @@ internal sealed class ReplicaPage(IRows source, PeerRequest.Page request)
     }
 
     private PeerReply.Page Answer(string? end) =>
-        new(_state.Epoch, _rows, end, Math.Max(_highest, _state.Floor.Revision));
+        new(_state.Epoch, _rows, end, Math.Max(_highest, _state.Floor.Revision)) { Reconciled = _state.Reconciled };
 
     private bool Add(Key key, Register row)
     {

@@ -15,6 +15,7 @@ internal static class MetaRow
     public const string Configuration = "configuration";
     public const string Shares = "shares";
     public const string Seal = "seal";
+    public const string Reconciled = "reconciled";
     public const string Loss = "loss";
     public const string Origin = "origin";
 
@@ -134,6 +135,8 @@ internal static class MetaRow
             return state with { State = state.State with { Epoch = epoch, Floor = floor } };
         }
         if (name == Seal) return state with { State = state.State with { Seal = EntryCodec.ReadBallot(ref from) } };
+        if (name == Reconciled)
+            return state with { State = state.State with { Reconciled = EntryCodec.ReadBallot(ref from) } };
         if (name == Shares) return state with { State = state.State with { Shares = MetaCodec.ReadShares(ref from) } };
         if (name == Configuration) return state with { Configuration = ConfigurationCodec.Read(ref from) };
         if (name == Level) return state with { Level = ReadLevel(ref from) };

@@ -133,6 +133,7 @@ internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged =
             Meta(MetaRow.State, state, MetaCodec.Write);
             if (!state.Shares.Terms.IsEmpty) Meta(MetaRow.Shares, state.Shares, MetaCodec.Write);
             if (!state.Seal.IsNone) Meta(MetaRow.Seal, state.Seal, EntryCodec.Write);
+            if (!state.Reconciled.IsNone) Meta(MetaRow.Reconciled, state.Reconciled, EntryCodec.Write);
         }
         if (batch.Configuration is { } configuration)
             Meta(MetaRow.Configuration, configuration, ConfigurationCodec.Write);

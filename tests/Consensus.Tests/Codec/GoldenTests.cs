@@ -60,6 +60,7 @@ public sealed class GoldenTests
         { new Request.Confirm(Name, 1, Second), "03" + "01" + KeyHex + BallotHex },
         { new Request.Read(Name, 1, default), "04" + "01" + KeyHex + NoBallotHex },
         { new Request.Read(Name, 1, Second) { WithPromise = true }, "0B" + "01" + KeyHex + BallotHex },
+        { new Request.Seal(1, Second, 9), "0E" + "01" + BallotHex + "09" },
         { new Request.AskEpoch(), "05" },
         { new Request.InstallEpoch(128), "06" + "8001" },
         { new Request.RaiseFloor(300), "08" + "AC02" },
@@ -85,8 +86,8 @@ public sealed class GoldenTests
 
     public static TheoryData<Reply, string> Replies() => new()
     {
-        { new Reply.Promise(Second, Full, 5), "01" + BallotHex + "01" + EntryHex + "05" },
-        { new Reply.Promise(default, null, 9), "01" + NoBallotHex + "00" + "09" },
+        { new Reply.Promise(Second, Full, 5), "01" + BallotHex + "01" + EntryHex + "05" + NoBallotHex },
+        { new Reply.Promise(default, null, 9) { Reconciled = Second }, "01" + NoBallotHex + "00" + "09" + BallotHex },
         { Reply.Acceptance.Instance, "02" },
         { Reply.Confirmed.Instance, "03" },
         { new Reply.Rejected(Second), "04" + BallotHex },

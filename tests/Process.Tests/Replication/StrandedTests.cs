@@ -60,6 +60,16 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Failed_writes_never_take_effect_after_a_partition_a_crash_or_a_pause()
+    {
+        Cluster = new(timing: Timing);
+        await StartAsync();
+        await FailWritesAsync("cut", () => Task.CompletedTask, () => { });
+        await FailWritesAsync("crash", Cluster.A.KillAsync, () => _relays.Start(Cluster.A));
+        await FailWritesAsync("pause", () => Task.Run(Cluster.A.Pause), Cluster.A.Resume);
+    }
+
+    [Fact]
     public async Task A_stranded_clear_does_not_take_effect_when_its_node_returns()
     {
         Cluster = new(timing: Timing);
@@ -112,29 +122,89 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
         await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
     }
 
+    /// <summary>
+    /// Strands puts, deletes and new keys at A. No read of the survivors settles a key, and none shows a failed write,
+    /// before or after A returns.
+    /// </summary>
+    private async Task FailWritesAsync(string fault, Func<Task> leave, Action comeBack)
+    {
+        var put = KeysOfA($"{fault}/put", 8);
+        var deleted = KeysOfA($"{fault}/deleted", 8);
+        var created = KeysOfA($"{fault}/created", 8);
+        await EachAsync([.. put, .. deleted], key => A.PutAsync(key, "1"), 201);
+        await CaughtUpAsync();
+        await Poll.UntilAsync("A writes without prepares", () => NeedsNoPrepareAsync(fault));
+        var decisions = Cluster.AllBut(Cluster.A).ToDictionary(node => node, DecisionsOf);
+
+        _relays.Cut();
+        Task<Answer>[] writes =
+            [.. put.Concat(created).Select(key => A.PutAsync(key, "2")), .. deleted.Select(A.DeleteAsync)];
+        foreach (var key in put.Concat(created)) await UntilOnDiskOfAAsync(key, "2");
+        foreach (var key in deleted) await UntilOnDiskOfAAsync(key, null);
+        await leave();
+        await Poll.UntilAsync("B and C have decided", () => decisions.All(one => DecisionsOf(one.Key) > one.Value));
+        await WriteBacklogAsync(fault);
+        await ExpectUnchangedAsync(B);
+
+        // A's writes must have failed before the network heals, or A would finish them successfully.
+        comeBack();
+        Assert.All(await Task.WhenAll(writes), answer => Assert.True(answer.Status is 0 or 504, $"{answer}"));
+        _relays.Heal();
+        await Poll.UntilAsync("A serves", async () => (await A.ReadAsync("absent")).Status == 404);
+        await ExpectUnchangedAsync(A);
+        await ReturnAsync();
+        foreach (var node in Cluster.Nodes) await ExpectUnchangedAsync(node.Client);
+        foreach (var key in put) await UntilOnDiskOfAAsync(key, "1");
+        await Cluster.JoinedAsync();
+        await LocalCluster.SeeSilosAsync(3, Cluster.Nodes);
+
+        async Task ExpectUnchangedAsync(NodeClient client)
+        {
+            foreach (var key in put.Concat(deleted))
+                Assert.Equal("1", (await client.ReadAsync(key)).MustBe(200).Value());
+            foreach (var key in created) (await client.ReadAsync(key)).MustBe(404);
+        }
+    }
+
+    private static int DecisionsOf(Node node) => node.Process.Output.Concat(node.Process.Errors)
+        .Count(line => line.Contains("has decided all unfinished writes", StringComparison.Ordinal));
+
+    private Task<TimeSpan> UntilOnDiskOfAAsync(string key, string? value) => Poll.UntilAsync(
+        $"A has stored {key}",
+        async () => await A.GetAsync($"{key}?consistency=local") is var answer
+            && (value is null ? answer.Status == 404 : answer.IsSuccess && answer.Value() == value));
+
+    /// <summary>Whether A has a share term. Without one, its writes would not get past the prepare.</summary>
+    private async Task<bool> NeedsNoPrepareAsync(string folder)
+    {
+        var before = await RoundsOfAAsync("prepare");
+        (await A.PutAsync(KeysOfA($"{folder}/{Guid.NewGuid()}", 1)[0], "1")).MustBe(201);
+        return await RoundsOfAAsync("prepare") == before;
+    }
+
     /// <summary>Runs a command at A, and cuts A off just before one more accept than these reaches a peer.</summary>
     private async Task StrandAsync(int passedAccepts, Func<Task> command)
     {
-        var before = await AcceptsOfAAsync();
-        _relays.CutWhen(async () => await AcceptsOfAAsync() > before + passedAccepts);
+        var before = await RoundsOfAAsync("accept");
+        _relays.CutWhen(async () => await RoundsOfAAsync("accept") > before + passedAccepts);
         await command();
         await Cluster.NoticeLossAsync(Cluster.A);
     }
 
-    private async Task<long> AcceptsOfAAsync()
+    private async Task<long> RoundsOfAAsync(string kind)
     {
         await Task.Delay(MetricsAge);
         var count = (await A.GetAsync("/_/metrics")).MustBe(200).Body.Split('\n')
-            .Single(line => line.Contains("orleanskv_round=\"accept\"", StringComparison.Ordinal)).Split(' ')[1];
+            .Single(line => line.Contains($"orleanskv_round=\"{kind}\"", StringComparison.Ordinal)).Split(' ')[1];
         return long.Parse(count, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Gives A other keys to catch up on first, so that it acts on its stranded rows meanwhile.</summary>
-    private async Task WriteBacklogAsync()
+    private async Task WriteBacklogAsync(string folder = "backlog")
     {
         foreach (var keys in Enumerable.Range(0, 3000).Chunk(100))
         {
-            var operations = keys.Select(i => new { op = "put", key = $"backlog/{i}", value = i });
+            var operations = keys.Select(i => new { op = "put", key = $"{folder}/{i}", value = i });
             (await B.BatchAsync(JsonSerializer.Serialize(new { operations }))).MustBe(200);
         }
     }

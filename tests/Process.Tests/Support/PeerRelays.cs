@@ -24,11 +24,13 @@ internal sealed class PeerRelays(LocalCluster cluster) : IDisposable
             var text = File.ReadAllText(cluster.Config);
             foreach (var peer in node == cluster.A ? cluster.AllBut(node) : [cluster.A])
                 text = text.Replace(peer.Peer, Listen(peer), StringComparison.Ordinal);
-            var file = Path.Combine(cluster.Home, $"{node.Name}.json");
-            File.WriteAllText(file, text);
-            node.Start(file);
+            File.WriteAllText(ConfigOf(node), text);
+            Start(node);
         }
     }
+
+    /// <summary>Starts a node again, with the file from <see cref="StartNodes"/>.</summary>
+    public void Start(Node node) => node.Start(ConfigOf(node));
 
     public void Cut() => _isCut = true;
 
@@ -47,6 +49,8 @@ internal sealed class PeerRelays(LocalCluster cluster) : IDisposable
         _listeners.ForEach(listener => listener.Dispose());
         _connections.Cancel();
     }
+
+    private string ConfigOf(Node node) => Path.Combine(cluster.Home, $"{node.Name}.json");
 
     private string Listen(Node target)
     {

@@ -90,6 +90,7 @@ public sealed class EraserTests : IDisposable
     {
         var key = Kept("k");
         await _three.SetAsync(key);
+        await _three.ConvergeAsync(key);
         await WalkAfterGraceAsync();
         Assert.NotNull(_three.Row(0, key));
     }

@@ -127,8 +127,8 @@ public sealed class GoldenTests
         { new PeerReply.Scan([Name, Z]), "04" + "02" + KeyHex + "017A" },
         { new PeerReply.Rows(3, [new(Z, true)], "z"), "16" + "03" + "01017A" + "01" + "017A01" },
         {
-            new PeerReply.Page(3, [new(Z, Second, true)], "z", 9) { IsBusy = true },
-            "28" + "03" + "01017A" + "09" + "01" + "01" + "017A" + BallotHex + "01" + "00"
+            new PeerReply.Page(3, [new(Z, Second, true)], "z", 9) { IsBusy = true, Reconciled = Second },
+            "28" + "03" + "01017A" + "09" + "01" + BallotHex + "01" + "017A" + BallotHex + "01" + "00"
         },
         { new PeerReply.Snapshot("z"), "29" + "017A" },
         {
@@ -185,7 +185,7 @@ public sealed class GoldenTests
             "32" + "010700" + "01" + "01070007" + "04" + "0205AC02" + TimeHex + "00"
         },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
-        { new PeerReply.CopyPoint(2, 300, true), "09" + "02" + "AC02" + "01" },
+        { new PeerReply.CopyPoint(2, 300, true) { Reconciled = Second }, "09" + "02" + "AC02" + "01" + BallotHex },
         {
             new PeerReply.Digest(3, new("z", 500, 0x0102030405060708, 300)),
             "14" + "03" + "017A" + "F403" + HashHex + "AC02"

@@ -57,7 +57,7 @@ internal static class Knobs
         CatchUpPage,
         Size(typeof(PeerCatchUp), "Backlog", 1, 4),
         Throttle(typeof(PeerCatchUp), "Parallel", 1, 2),
-        Throttle(typeof(SharePreparer), "MaxWait", 1, 1),
+        Throttle(typeof(PeerCatchUp), "MaxCopyWait", 1, 1),
         Throttle(typeof(ShareTerm), "MaxGivenUp", 1, 2),
         Throttle(typeof(ShareTerm), "MaxClaims", 2, 8),
         Throttle(typeof(Ballot), "TermLength", 4, 16) with { Gate = "Seq % TermLength == TermLength - 1" },

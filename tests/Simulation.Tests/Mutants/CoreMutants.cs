@@ -19,8 +19,8 @@ internal static class CoreMutants
             """,
             "return")),
         new("the first accepted entry is adopted, not the highest", 200, new Edit(
-            typeof(AdoptedEntry), "Add", "promise.Accepted <= _accepted",
-            "!_accepted.IsNone || promise.Accepted.IsNone")),
+            typeof(AdoptedEntry), "Add", "!reported.IsPreferredTo(_best)",
+            "!Accepted.IsNone || promise.Accepted.IsNone")),
         new("nothing is adopted", 50, new Edit(
             typeof(AdoptedEntry), "Add", "Entry = promise.Entry;", "Entry = null;")),
         new("the base revision comes from the adopted entry only", 1000, new Edit(

@@ -23,7 +23,7 @@ internal static class ReplicationMutants
         .. VoterChangeMutants.All, .. RecoveryMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
-        .. StrandedMutants.All,
+        .. StrandedMutants.All, .. FailedWriteMutants.All,
         .. HistoryMutants.All,
         .. SlownessMutants.All,
         .. GrainMutants.All,

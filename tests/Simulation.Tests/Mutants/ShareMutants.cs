@@ -26,12 +26,12 @@ internal static class ShareMutants
             Theme = "ALateAcceptIsRefusedByTheOwner",
         },
         new("a share term is used before its node has examined a peer", 1, new Edit(
-            typeof(SharePreparer), "PromiseAndCopyAsync", "!copy.HasCopied(asked)", "asked < 0"))
+            typeof(SharePreparer), "PromiseAndCopyAsync", "!await copy.AwaitCopyAsync(cancellation)", "copy is null"))
         {
             Theme = "AnOwnerBuildsOnAWriteThatItMissed",
         },
         new("a peer is examined before it has erased its cleared rows", 1, new Edit(
-            typeof(SharePreparer), "PromiseAndCopyAsync", "if (await FloorAsync(link, request) is null) return null;",
+            typeof(SharePreparer), "PromiseAndCopyAsync", "if (await PointAsync(link, request) is null) return null;",
             ""))
         {
             Theme = "AClearedRowIsOverwrittenAfterTheCopy",

@@ -28,9 +28,11 @@ internal static class SnapshotMutants
         new("a cut does not check that nothing was committed", 1000, new Edit(
             typeof(CutChain), "PassOn", "hold.IsUnbroken ? null : TooSlow(next.Node)", "(string?)null")),
         new("a backup skips tombstones", 300, new Edit(
-            typeof(SnapshotMerge), "Newest", "if (accepted > highest)", "if (accepted > highest && rows[i].HasValue)")),
+            typeof(SnapshotMerge), "Newest", "!reported.IsPreferredTo(best)",
+            "!reported.IsPreferredTo(best) || !rows[i].HasValue")),
         new("a backup prefers the entries of its own replica", 300, new Edit(
-            typeof(SnapshotMerge), "Newest", "if (accepted > highest)", "if (accepted > highest && newest < 0)")),
+            typeof(SnapshotMerge), "Newest", "!reported.IsPreferredTo(best)",
+            "!reported.IsPreferredTo(best) || newest >= 0")),
         new("the floor of a backup is that of its values", 300, new Edit(
             typeof(ReplicaPage), "Add", "row.Entry?.HighestRevision ?? 0",
             "row.Entry is { IsTombstone: false } live ? live.Revision : 0")),

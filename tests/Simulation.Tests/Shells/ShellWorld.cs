@@ -96,6 +96,13 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>The keys that clients see.</summary>
     public IEnumerable<Key> ClientKeys => Keys.Where(key => !key.IsSystem);
 
+    /// <summary>
+    /// Whether a request between nodes fails. While changes are hidden, so does a request to reconcile: the empty copy
+    /// would pass for proof that nothing is missing (rule R190).
+    /// </summary>
+    public bool IsLost(PeerRequest request) =>
+        Loses?.Invoke(request) == true || (HidesChanges && request is PeerRequest.Protocol(Request.Seal));
+
     /// <summary>The value in place once all voters agree; null: there is none.</summary>
     public Entry? Chosen(Key key) => Nodes.First(node => node.IsVoter).Disk.Shows(key).Item2;
 

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication;
 using OrleansKv.Simulation.Shells;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
@@ -12,7 +11,7 @@ internal static class KeyScenarios
     [
         (3, AStrandedExpiryLeavesALaterPut), (3, AStrandedExpiryLeavesANewLease), (3, OutdatedSizesRefuseNothing),
         (3, ASettledPutNeverReturns), (3, ASettledNewKeyNeverReturns), (3, ASettledDeleteNeverReturns),
-        (3, ASettledTransactionNeverReturns), (3, APlainReadSettlesNothing),
+        (3, ASettledTransactionNeverReturns), (3, AnEarlyPlainReadSettlesNothing),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -47,12 +46,12 @@ internal static class KeyScenarios
         Key[] keys = [X, .. Enumerable.Range(0, 10).Select(i => Key.From($"other{i}"))];
         var large = new Value(new byte[2000], Value.Binary);
         stage.Ask('A', host => host.ProposeAsync(X, Change.Set(stage.World.NewId(), large)));
-        Expect(true, stage.Ask('A', host => TransactAsync(stage, host, keys)) is WriteResult.TooLong, "too large");
+        Expect(true, stage.Ask('A', host => stage.TransactAsync(host, keys)) is WriteResult.TooLong, "too large");
         stage.Crash("A");
         stage.Write('B', X, 1);
         stage.World.HidesChanges = true;
         stage.Return();
-        var result = stage.Ask('A', host => TransactAsync(stage, host, keys));
+        var result = stage.Ask('A', host => stage.TransactAsync(host, keys));
         Expect(true, result is WriteResult.Committed, $"a small transaction ends as {result}");
     }
 
@@ -77,11 +76,7 @@ internal static class KeyScenarios
     {
         var key = Enumerable.Range(0, 100).Select(i => Key.From($"t{i}"))
             .First(key => stage.World.OwnerOf(key) == stage['B']);
-        var slot = new SlotExecution(stage['A'].Id, 0, 0).SlotKey;
-        stage.Strand(
-            host => TransactAsync(stage, host, [key, Y]),
-            request => request is Request.Accept { Entry.Value.Bytes.Length: > 0 } accept && accept.Key == slot,
-            () => stage['A'].Disk.Content.Read(slot)?.Entry?.Value is { Bytes.Length: > 0 });
+        stage.StrandTransaction([key, Y]);
         var read = stage.Ask('B', host => host.Store.GetAsync(key, Consistency.Settled, default).AsTask());
         Expect(true, read is ReadResult.Absent, $"a settled read shows {read}");
 
@@ -92,8 +87,8 @@ internal static class KeyScenarios
         stage.Expect('A', Y, null);
     }
 
-    /// <summary>Shows the limit that the manual states, and that these scenarios do strand their writes.</summary>
-    private static void APlainReadSettlesNothing(Stage stage)
+    /// <summary>A returns before the survivors miss it. Shows that these scenarios do strand their writes.</summary>
+    private static void AnEarlyPlainReadSettlesNothing(Stage stage)
     {
         stage.Strand(X, host => host.ProposeAsync(X, Put(stage, 2)));
         stage.Expect('B', X, null);
@@ -109,16 +104,4 @@ internal static class KeyScenarios
     }
 
     private static Change Put(Stage stage, int number) => Change.Set(stage.World.NewId(), Attempt.ValueOf(number));
-
-    /// <summary>Writes the first two keys, in a transaction that may read 1,000 bytes.</summary>
-    private static Task<WriteResult> TransactAsync(Stage stage, ReplicaHost host, Key[] keys)
-    {
-        var writes = new TransactionDecision([new(0, Attempt.ValueOf(7)), new(1, Attempt.ValueOf(8))], new byte[1]);
-        var plan = new TransactionPlan(keys, new HashSet<int> { 0, 1 }, (_, _) => new(writes))
-        {
-            Identity = new(stage.World.NewId(), null, default),
-            MaxReadBytes = 1000,
-        };
-        return host.Store.TransactAsync(plan, UnixTime.None, default).AsTask();
-    }
 }

@@ -8,7 +8,8 @@ namespace OrleansKv.Simulation.Stranded;
 internal static class StrandedScenarios
 {
     public static readonly IReadOnlyDictionary<string, (int Voters, Action<Stage> Play)> All =
-        KeyScenarios.All.Concat(ControlKeyScenarios.All).ToDictionary(scenario => scenario.Play.Method.Name);
+        KeyScenarios.All.Concat(FailedWriteScenarios.All).Concat(ControlKeyScenarios.All)
+            .ToDictionary(scenario => scenario.Play.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
     public static string? CheckTheme(int seed, string name)

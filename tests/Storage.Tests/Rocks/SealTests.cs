@@ -17,11 +17,12 @@ public sealed class SealTests
             using (var first = RocksStore.Open(folder.FullName, Samples.A))
                 first.Commit(new()
                 {
-                    State = new(3, default) { Seal = seal },
+                    State = new(3, default) { Seal = seal, Reconciled = seal },
                     Rows = { [own] = high, [Key.From("k")] = Samples.Accepted(2, "v") },
                 });
             using var store = RocksStore.Open(folder.FullName, Samples.A);
             Assert.Equal((3, seal, null), (store.State.Epoch, store.State.Seal, store.HighestOfAll));
+            Assert.Equal(seal, store.State.Reconciled);
             while (store.WarmUpStep()) Assert.Null(store.HighestOfAll);
             Assert.Equal(high.Promised, store.HighestOfAll?.Ballot);
             Assert.Equal(own, store.Heads(null)[0].Key);

@@ -123,23 +123,24 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     }
 
     /// <summary>
-    /// Picks the row with the highest accepted ballot in the highest clear epoch, even a tombstone (rule R82).
+    /// Picks the row that a prepare would adopt in the highest clear epoch, even a tombstone (rules R82 and R191).
     /// </summary>
     /// <returns>The index of its snapshot; -1 if none has an entry.</returns>
     private static int Newest(Key key, PageRow[] rows, PeerReply.Page[] pages, long epoch, out bool isDisputed)
     {
         var newest = -1;
-        var highest = Ballot.None;
+        var best = default(ReportedEntry);
         isDisputed = false;
         for (var i = 0; i < rows.Length; i++)
         {
             var accepted = key.IsSystem || pages[i].Epoch == epoch ? rows[i].Accepted : Ballot.None;
-            isDisputed |= i > 0 && accepted != highest;
-            if (accepted > highest)
-            {
-                newest = i;
-                highest = accepted;
-            }
+            isDisputed |= i > 0 && accepted != best.Accepted;
+            var reported = new ReportedEntry(accepted, pages[i].Reconciled);
+            if (!reported.IsPreferredTo(best)) continue;
+
+            // Of equal entries the first is kept, because only the first snapshot has sent its values.
+            if (accepted != best.Accepted) newest = accepted.IsNone ? -1 : i;
+            best = reported;
         }
         return newest;
     }

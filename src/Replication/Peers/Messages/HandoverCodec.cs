@@ -38,13 +38,14 @@ internal static class HandoverCodec
 
     public static void Write(ByteWriter to, PeerRequest.HandOver request)
     {
-        Write(to, request.Seal);
+        RequestCodec.WriteSeal(to, request.Seal);
         to.Text(request.After ?? "");
         to.Number(request.Limit);
     }
 
     public static PeerRequest.HandOver ReadHandOver(ref ByteReader from) =>
-        new(ReadSeal(ref from), ReadKey(ref from), Math.Max(1, ListingCodec.PageLength(from.Number())));
+        new(RequestCodec.ReadSeal(ref from), ReadKey(ref from),
+            Math.Max(1, ListingCodec.PageLength(from.Number())));
 
     public static void Write(ByteWriter to, PeerReply.HandedOver reply)
     {
@@ -69,12 +70,12 @@ internal static class HandoverCodec
         to.Text(request.After ?? "");
         to.Number(request.Limit);
         to.Flag(request.Seal is not null);
-        if (request.Seal is { } seal) Write(to, seal);
+        if (request.Seal is { } seal) RequestCodec.WriteSeal(to, seal);
     }
 
     public static PeerRequest.Heads ReadHeadsRequest(ref ByteReader from) => new(
         ReadKey(ref from), (int)Math.Clamp(from.Number(), 1, PeerRequest.Heads.Pages * Limits.PageKeys),
-        from.Flag() ? ReadSeal(ref from) : null);
+        from.Flag() ? RequestCodec.ReadSeal(ref from) : null);
 
     public static void Write(ByteWriter to, PeerReply.Heads reply)
     {
@@ -145,15 +146,6 @@ internal static class HandoverCodec
         var isUndecided = UndecidedVoterChange.IsReportedBy(refusal);
         return new(voters, isDone, refusal is "" ? null : refusal, from.Flag(), isUndecided);
     }
-
-    private static void Write(ByteWriter to, Request.Seal seal)
-    {
-        to.Number(seal.Epoch);
-        Write(to, new Floor(seal.Ballot, seal.Revision));
-    }
-
-    private static Request.Seal ReadSeal(ref ByteReader from) =>
-        new(from.Number(), EntryCodec.ReadBallot(ref from), from.Number());
 
     private static NodeSet ReadNodes(ref ByteReader from) =>
         new NodeSet(from.UInt32()) is var nodes && (nodes - NodeSet.First(NodeId.Last)).IsEmpty

@@ -29,6 +29,7 @@ internal static class PageCodec
         ListingCodec.WriteBound(to, reply.End);
         to.Number(reply.HighestRevision);
         to.Flag(reply.IsBusy);
+        EntryCodec.Write(to, reply.Reconciled);
         to.Number(reply.Keys.Count);
         foreach (var row in reply.Keys)
         {
@@ -45,12 +46,13 @@ internal static class PageCodec
         var end = ListingCodec.ReadBound(ref from);
         var highest = from.Number();
         var isBusy = from.Flag();
+        var reconciled = EntryCodec.ReadBallot(ref from);
         var rows = new PageRow[ListingCodec.PageLength(from.Number())];
         for (var i = 0; i < rows.Length; i++)
             rows[i] = new(
                 EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from), from.Flag(),
                 EntryCodec.ReadOptional(ref from));
-        return new(epoch, rows, end, highest) { IsBusy = isBusy };
+        return new(epoch, rows, end, highest) { IsBusy = isBusy, Reconciled = reconciled };
     }
 
     public static void Write(ByteWriter to, PeerRequest.Count request)

@@ -76,6 +76,9 @@ public abstract record PeerReply
     {
         /// <summary>Whether the replica has served clients since the previous page of this snapshot.</summary>
         public bool IsBusy { get; init; }
+
+        /// <inheritdoc cref="ReplicaState.Reconciled"/>
+        public Ballot Reconciled { get; init; }
     }
 
     /// <summary>The number of keys with a value in the next part of a range.</summary>
@@ -139,7 +142,11 @@ public abstract record PeerReply
     /// <param name="HasErasedCleared">
     /// Whether all rows of older clear epochs are erased, so that the revision floor covers them.
     /// </param>
-    public sealed record CopyPoint(long Epoch, long Revision, bool HasErasedCleared) : PeerReply;
+    public sealed record CopyPoint(long Epoch, long Revision, bool HasErasedCleared) : PeerReply
+    {
+        /// <inheritdoc cref="ReplicaState.Reconciled"/>
+        public Ballot Reconciled { get; init; }
+    }
 
     /// <param name="Held">The accepted ballot and entry of each requested key, in order, for as many as fit.</param>
     public sealed record Entries(IReadOnlyList<Reply.ReadAnswer> Held) : PeerReply;

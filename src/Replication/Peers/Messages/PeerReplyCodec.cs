@@ -57,6 +57,7 @@ internal static class PeerReplyCodec
                 to.Number(m.Epoch);
                 to.Number(m.Revision);
                 to.Flag(m.HasErasedCleared);
+                EntryCodec.Write(to, m.Reconciled);
                 break;
             case PeerReply.VotersChanged m:
                 to.Byte((byte)Kind.ChangeVoters);
@@ -178,7 +179,10 @@ internal static class PeerReplyCodec
             Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
             Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
-            Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag()),
+            Kind.CopyPoint => new PeerReply.CopyPoint(from.Number(), from.Number(), from.Flag())
+            {
+                Reconciled = EntryCodec.ReadBallot(ref from),
+            },
             Kind.Unreachable => new PeerReply.Unreachable(from.Reason()),
             _ => throw new CodecException($"Peer reply kind {(byte)kind} is unknown."),
         };

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;
@@ -152,6 +153,7 @@ internal static class RecoveryScenarios
         stage.Crash("A");
         var first = stage['C'].Disk.Content.Configuration;
         stage['A'].Disk.Content.Commit(new() { Configuration = first }); // as if it had missed the first change too
+        stage.Pass(50); // B uses a configuration only a moment after its disk has it
         stage.ChangeTo('B', "BDE");
         stage.Crash("BEF");
         stage.Start("AC");
@@ -260,7 +262,7 @@ internal static class RecoveryScenarios
     public static void NewVoterDies(Stage stage, bool restartsSurvivor)
     {
         RemoveDeadC(stage);
-        ShrinkingOperator.Unlist(stage.World, Stage.Set("C"));
+        Unlist(stage, Stage.Set("C"));
         stage.World.HoldsHandovers = true;
         stage.Begin('A', new(Add: Stage.Set("D")));
         stage['D'].StopForGood();
@@ -338,6 +340,16 @@ internal static class RecoveryScenarios
         foreach (var name in voters) stage.Expect(name, stage.World.Keys[0], 1);
     }
 
+    /// <summary>Restarts the running nodes with a shorter cluster file.</summary>
+    private static void Unlist(Stage stage, NodeSet gone)
+    {
+        var running = stage.World.Nodes.Where(node => node.Process is not null).ToList();
+        running.ForEach(node => node.Crash());
+        stage.Pass(100); // an empty node stops if a late hello shows it another list of nodes
+        ShrinkingOperator.Unlist(stage.World, gone);
+        running.ForEach(node => node.Start());
+    }
+
     private static void RemoveDeadC(Stage stage)
     {
         stage.Write('A', stage.World.Keys[0], 1);
@@ -359,7 +371,7 @@ internal static class RecoveryScenarios
         foreach (var message in messages)
             if (ShrinkingOperator.ToUnlist(message) != Stage.Set(gone))
                 throw new Violation(null, $"a message does not say to remove {gone} from the file: {message}");
-        ShrinkingOperator.Unlist(stage.World, Stage.Set(gone));
+        Unlist(stage, Stage.Set(gone));
         stage.Begin('B', new(Replace: Stage.Set("B")));
         stage.World.HoldsHandovers = false;
         stage.UntilVoters("AB");

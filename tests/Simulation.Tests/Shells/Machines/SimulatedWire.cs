@@ -175,7 +175,7 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
             return;
         }
-        if (world.Loses?.Invoke(request) == true || (request is PeerRequest.Ping && node == world.WithoutPongs))
+        if (world.IsLost(request) || (request is PeerRequest.Ping && node == world.WithoutPongs))
         {
             reply(new PeerReply.Unreachable("It is lost."));
             return;

@@ -1,0 +1,92 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Diagnostics;
+using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
+
+namespace OrleansKv.Replication.Background;
+
+/// <summary>
+/// Decides the unfinished writes of a voter that has gone silent, so that none takes effect when it returns (rule
+/// R190). A majority ends that voter's terms with a seal, and each of its replicas copies what the others hold. An
+/// entry below the seal that they then lack can never be chosen.
+/// </summary>
+internal sealed class Reconciler(
+    ClusterContext cluster, Replica replica, CatchUpService catchUp, AbsentVoters absent, ILogger log)
+{
+    /// <summary>
+    /// The highest ballot that the replica may have promised before this process started, to any node. Null while the
+    /// store is still counting its rows.
+    /// </summary>
+    private Ballot? _promisedBeforeStart;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        while (!cancellation.IsCancellationRequested)
+        {
+            _promisedBeforeStart ??= (HandoverScan.Highest(replica.Store) as PeerReply.Highest)?.Of.Ballot;
+            var silent = absent.Find();
+            var state = replica.Store.State;
+
+            // A seal that a peer has asked for counts too. Every majority must include a reconciled replica.
+            var seal = silent.ToArray().Select(SealAbove).Append(state.Seal).Max();
+            if (seal > state.Reconciled && catchUp.MayBeSealed && await TryReconcileAsync(seal, cancellation))
+                Log.Reconciled(log, cluster.Self, seal.Counter);
+            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+        }
+    }
+
+    /// <summary>
+    /// The lowest seal that ends the terms which this replica has promised to a node; none if there are no such terms.
+    /// Each term has a majority of promises, so the survivors together end all of them.
+    /// </summary>
+    private Ballot SealAbove(NodeId node)
+    {
+        var highest = Math.Max(replica.Prepared.HighestCounterOf(node), _promisedBeforeStart?.Counter ?? 0);
+        return highest == 0 ? Ballot.None : new Ballot(highest, node, Boot: 0, Seq: 0).Seal();
+    }
+
+    private async Task<bool> TryReconcileAsync(Ballot seal, CancellationToken cancellation)
+    {
+        var quorum = cluster.Replicas.Quorum;
+
+        // The new voters may already be choosing entries alone, under ballots that a majority of the old ones has
+        // never seen.
+        if (quorum.IsJoint || !cluster.Node.HasVote) return false;
+        var links = cluster.Replicas.LinksOf(quorum);
+        var peers = links.Skip(1).Where(link => link.IsVoting && !cluster.Replicas.Avoids(link)).ToArray();
+        if (!IsMajority(peers)) return false;
+        var request = new Request.Seal(cluster.Terms.Epoch, seal, Revision: 0);
+        var copied = await Task.WhenAll(peers.Select(peer => SealAndCopyAsync(peer, request, quorum, cancellation)));
+
+        // An entry that is chosen below the seal is on one of these replicas. With fewer, it could be missed here, and
+        // this replica would later rule out an acknowledged write.
+        if (!IsMajority(peers.Where((_, i) => copied[i]))) return false;
+
+        // This replica stores the seal last, or it would refuse the entries that it has yet to copy.
+        return await ConfirmsAsync(links[0], new Request.Reconcile(request.Epoch, seal), quorum);
+
+        bool IsMajority(IEnumerable<IReplicaLink> others) =>
+            quorum.IsMet(NodeSet.Of(others.Select(link => link.Node)).With(cluster.Self));
+    }
+
+    /// <summary>Has a peer promise the seal, and then catches up with everything that it had stored before.</summary>
+    private async Task<bool> SealAndCopyAsync(
+        IReplicaLink peer, Request.Seal seal, Quorum quorum, CancellationToken cancellation)
+    {
+        if (catchUp.For(peer.Node) is not { } copy) return false;
+        if (!await ConfirmsAsync(peer, seal, quorum)) return false;
+        if (!await copy.AwaitCopyAsync(cancellation)) return false;
+
+        // A clear at the peer may have removed entries before they were copied. It may also never reach a majority.
+        return await ConfirmsAsync(peer, new Request.InstallEpoch(seal.Epoch), quorum);
+    }
+
+    /// <summary>Whether a replica carries out the request, in its clear epoch and the quorum's configuration.</summary>
+    private async Task<bool> ConfirmsAsync(IReplicaLink link, Request request, Quorum quorum)
+    {
+        var asked = new PeerRequest.Protocol(request) { ConfigurationEpoch = quorum.ConfigurationEpoch };
+        return (await link.AskAsync(asked, cluster)).ToReply() is Reply.CurrentEpoch;
+    }
+}

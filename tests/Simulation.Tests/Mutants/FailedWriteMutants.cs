@@ -1,0 +1,55 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Operations.Snapshots;
+using OrleansKv.Replication.Replicas;
+using OrleansKv.Simulation.Shells;
+using OrleansKv.Simulation.Stranded;
+
+namespace OrleansKv.Simulation.Mutants;
+
+/// <summary>Wrong ways to decide the unfinished writes of an absent node (rules R190 to R192).</summary>
+internal static class FailedWriteMutants
+{
+    public static IEnumerable<Mutant> All => [.. LosingWrites, .. RevivingWrites];
+
+    /// <summary>Each of these drops an entry that was chosen.</summary>
+    private static IEnumerable<Mutant> LosingWrites =>
+    [
+        new("a reconciled replica rules out entries above its seal", 300,
+            new Edit(typeof(ReportedEntry), "RulesOut", "other < Reconciled", "!Reconciled.IsNone"))
+        {
+            Check = typeof(ShellRun).FullName!,
+            IsJudgedByClients = true,
+        },
+        Wrong("a replica is reconciled without a copy", "WritesThatOneSurvivorMissedAreKept",
+            new(typeof(Reconciler), "SealAndCopyAsync", "!await copy.AwaitCopyAsync(cancellation)", "copy is null")),
+        Wrong("a replica is reconciled without a peer's seal", "WritesThatOneSurvivorMissedAreKept",
+            new(typeof(Reconciler), "SealAndCopyAsync", "if (!await ConfirmsAsync(peer, seal, quorum)) return false;",
+                "")),
+        Wrong("a replica is reconciled with a minority", "WritesThatOneSurvivorMissedAreKept",
+            new(typeof(Reconciler), "TryReconcileAsync", "copied[i]", "copied.Length > i")),
+        Wrong("a replica is reconciled with a peer that was cleared", "AnUnfinishedClearHidesNoWrite",
+            new(typeof(Reconciler), "SealAndCopyAsync", "new Request.InstallEpoch(seal.Epoch)",
+                "new Request.AskEpoch()")),
+    ];
+
+    /// <summary>Each of these lets a failed write take effect long afterward.</summary>
+    private static IEnumerable<Mutant> RevivingWrites =>
+    [
+        Wrong("no voter is ever absent", "ALateAcceptIsRefused",
+            new(typeof(AbsentVoters), "Find", "quorum.Members - reached", "reached - reached")),
+        Wrong("the survivors end only share terms", "AWriteUnderTheTermOfOneKeyStaysFailed",
+            new(typeof(PreparedTerms), "Note", "Note(prepare.Ballot);", "Note(prepare.Ballot with { Counter = 1 });")),
+        Wrong("the survivors forget their promises in a restart", "TheWritesOfACrashedClusterStayFailed",
+            new(typeof(Reconciler), "SealAbove", "_promisedBeforeStart?.Counter ?? 0", "0")),
+        Wrong("a promise does not say how far its replica is reconciled", "OneSurvivorRulesOutAFailedWrite",
+            new(typeof(Acceptor), "OnPrepare", "Reconciled = state.Reconciled", "Reconciled = Ballot.None")),
+        Wrong("a backup takes a failed write", "ABackupLeavesOutAFailedWrite",
+            new(typeof(SnapshotMerge), "Newest", "pages[i].Reconciled", "Ballot.None")),
+        Wrong("a share term is used with a failed write in its rows", "AClaimDoesNotBuildOnAFailedWrite",
+            new(typeof(SharePreparer), "TryPrepareAsync", "point.Reconciled", "Ballot.None")),
+    ];
+
+    private static Mutant Wrong(string name, string scenario, Edit edit) =>
+        new(name, 1, edit) { Check = typeof(StrandedScenarios).FullName!, Theme = scenario };
+}
