@@ -148,8 +148,8 @@ public static class Acceptor
         Raise(state with { Seal = Ballot.Max(state.Seal, m.Ballot) }, row, m.Revision);
 
     /// <summary>
-    /// Records that the replica lacks nothing below a ballot. Its own seal completes the majority that refuses all
-    /// lower ballots, so both are stored in one step (rule R190).
+    /// Records that the replica lacks nothing below a ballot. That holds only while it refuses all lower ballots, so
+    /// its seal is raised too (rule R190).
     /// </summary>
     private static Step OnReconcile(ReplicaState state, Register? row, Request.Reconcile m)
     {

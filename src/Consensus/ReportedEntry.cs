@@ -11,7 +11,12 @@ public readonly record struct ReportedEntry(Ballot Accepted, Ballot Reconciled)
     /// Whether another replica's entry is not needed, although its ballot is higher. Below its reconciled ballot, this
     /// replica has everything that is or will ever be chosen, so the other entry is a failed write.
     /// </summary>
-    public bool RulesOut(Ballot other) => Accepted < other && other < Reconciled;
+    /// <remarks>
+    /// A replica that is reconciled as far has replaced its failed writes (rule R192). If it has an entry that this one
+    /// lacks, this disk has lost a row, and must not take the good copies with it.
+    /// </remarks>
+    public bool RulesOut(ReportedEntry other) =>
+        Accepted < other.Accepted && other.Accepted < Reconciled && other.Reconciled < Reconciled;
 
     /// <summary>
     /// Whether to continue from this entry instead of the other one. Whichever is preferred builds on every chosen
@@ -20,6 +25,6 @@ public readonly record struct ReportedEntry(Ballot Accepted, Ballot Reconciled)
     public bool IsPreferredTo(ReportedEntry other)
     {
         if (Accepted == other.Accepted) return Reconciled > other.Reconciled; // the same entry, with more evidence
-        return Accepted > other.Accepted ? !other.RulesOut(Accepted) : RulesOut(other.Accepted);
+        return Accepted > other.Accepted ? !other.RulesOut(this) : RulesOut(other);
     }
 }

@@ -15,7 +15,7 @@ public enum WriteKind
     /// <summary>Definitely not applied, and will not be applied later: safe to retry.</summary>
     NotApplied = 3,
 
-    /// <summary>The change may have taken effect, or may still take effect later.</summary>
+    /// <summary>The change may have taken effect, or may in the next seconds.</summary>
     Unknown = 4,
 
     /// <summary>An increment of a value that is not an integer; nothing was changed.</summary>

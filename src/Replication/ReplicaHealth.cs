@@ -34,6 +34,7 @@ internal sealed class ReplicaHealth(
         IsFilling = own.IsFilling || IsAwaited,
         ActiveSilos = local.Grains?.ActiveSilos ?? default,
         UsedPolicies = cluster.Policies.Last.Version,
+        Reconciled = disk.State.Reconciled,
     };
 
     /// <summary>The status that GET /_/cluster returns.</summary>

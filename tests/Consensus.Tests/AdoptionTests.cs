@@ -22,6 +22,15 @@ public sealed class AdoptionTests
         Assert.Equal(BallotOf(adopted), Adopt(promises.Reverse()).Accepted);
     }
 
+    [Theory]
+    [InlineData(8, 0), InlineData(9, 5), InlineData(10, 5)]
+    public void An_entry_is_ruled_out_only_by_a_replica_that_is_reconciled_further(int holder, int adopted)
+    {
+        Reply.Promise[] promises = [Promise(0, 9), Promise(5, holder)];
+        Assert.Equal(BallotOf(adopted), Adopt(promises).Accepted);
+        Assert.Equal(BallotOf(adopted), Adopt(promises.Reverse()).Accepted);
+    }
+
     [Fact]
     public void A_replica_with_the_same_entry_adds_its_evidence() =>
         Assert.Equal(BallotOf(3), Adopt([Promise(3, 0), Promise(3, 9), Promise(5, 0)]).Accepted);

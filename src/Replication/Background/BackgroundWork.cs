@@ -60,9 +60,9 @@ internal sealed class BackgroundWork
         cluster.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
         SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, sampleSaturation, log);
-        _sharePreparer = new(cluster, replica.Store, links, CatchUp, new(cluster, operations.Maintenance));
+        _sharePreparer = new(cluster, replica.Store, links, CatchUp);
         Absent = new(cluster);
-        _reconciler = new(cluster, replica, CatchUp, Absent, log);
+        _reconciler = new(cluster, replica, CatchUp, Absent, new(cluster, operations.Maintenance), log);
         Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
         Levels = new(links, cluster, voters, log);
         _retries = new(cluster, replica, log);

@@ -8,12 +8,13 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Decides the unfinished writes of a voter that has gone silent, so that none takes effect when it returns (rule
+/// Decides the unfinished writes of a voter that is out of reach, so that none takes effect when it returns (rule
 /// R190). A majority ends that voter's terms with a seal, and each of its replicas copies what the others hold. An
 /// entry below the seal that they then lack can never be chosen.
 /// </summary>
 internal sealed class Reconciler(
-    ClusterContext cluster, Replica replica, CatchUpService catchUp, AbsentVoters absent, ILogger log)
+    ClusterContext cluster, Replica replica, CatchUpService catchUp, AbsentVoters absent, StrandedRows stranded,
+    ILogger log)
 {
     /// <summary>
     /// The highest ballot that the replica may have promised before this process started, to any node. Null while the
@@ -23,14 +24,17 @@ internal sealed class Reconciler(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
+        var due = Ballot.None;
         while (!cancellation.IsCancellationRequested)
         {
             _promisedBeforeStart ??= (HandoverScan.Highest(replica.Store) as PeerReply.Highest)?.Of.Ballot;
-            var silent = absent.Find();
+            due = absent.Find().ToArray().Select(SealAbove).Append(due).Max();
             var state = replica.Store.State;
 
-            // A seal that a peer has asked for counts too. Every majority must include a reconciled replica.
-            var seal = silent.ToArray().Select(SealAbove).Append(state.Seal).Max();
+            // A seal that a peer has asked for counts too, since every majority must include a reconciled replica. So
+            // does one that this node has missed.
+            var seal = cluster.Replicas.Links.Where(link => link.IsVoting)
+                .Select(link => link.Status?.Reconciled ?? Ballot.None).Append(due).Append(state.Seal).Max();
             if (seal > state.Reconciled && catchUp.MayBeSealed && await TryReconcileAsync(seal, cancellation))
                 Log.Reconciled(log, cluster.Self, seal.Counter);
             await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
@@ -62,9 +66,16 @@ internal sealed class Reconciler(
 
         // An entry that is chosen below the seal is on one of these replicas. With fewer, it could be missed here, and
         // this replica would later rule out an acknowledged write.
-        if (!IsMajority(peers.Where((_, i) => copied[i]))) return false;
+        var sealedPeers = peers.Where((_, i) => copied[i]).ToArray();
+        if (!IsMajority(sealedPeers)) return false;
 
         // This replica stores the seal last, or it would refuse the entries that it has yet to copy.
+        if (!await ConfirmsAsync(links[0], request, quorum)) return false;
+
+        // Once this replica is reconciled as far as a peer, that peer no longer rules out its failed writes.
+        foreach (var peer in sealedPeers)
+            if (!await stranded.RepairAsync(peer, replica.Store.State.Reconciled, quorum))
+                return false;
         return await ConfirmsAsync(links[0], new Request.Reconcile(request.Epoch, seal), quorum);
 
         bool IsMajority(IEnumerable<IReplicaLink> others) =>

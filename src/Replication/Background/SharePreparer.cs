@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// change (R78), each key needs its own prepare.
 /// </summary>
 internal sealed class SharePreparer(
-    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp, StrandedRows stranded)
+    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
 {
     /// <summary>The fewest milliseconds between checks of whether a higher ballot has superseded the term.</summary>
     private const int ShortPause = 10;
@@ -92,16 +92,13 @@ internal sealed class SharePreparer(
         // The term lets proposers start from this replica's rows. Unless those include everything that a majority had
         // accepted, a write could overwrite a chosen value without seeing it (rule R58).
         if (!quorum.IsMet(promised.With(cluster.Self))) return null;
-        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
-        var floor = points.Max(point => point?.Revision) ?? 0;
-        var share = new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = _pause.Wake };
 
         // Nor may those rows include a write that failed while this node was away, or it would come back (rule R192).
-        foreach (var (link, point) in links.Zip(points))
-            if (point is not null && !await stranded.RepairAsync(link, point.Reconciled, share, quorum))
-                return null;
+        if (points.Any(point => point?.Reconciled > store.State.Reconciled)) return null;
+        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
         _unfinished = null;
-        return share;
+        var floor = points.Max(point => point?.Revision) ?? 0;
+        return new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = _pause.Wake };
     }
 
     /// <summary>

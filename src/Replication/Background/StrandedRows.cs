@@ -6,8 +6,8 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>
-/// Replaces the failed writes that this replica still holds from before an absence (rule R192). A share term needs
-/// that, because its proposers start from this replica's rows without asking a peer.
+/// Replaces the failed writes that this replica still holds from before an absence (rule R192). Once it is reconciled
+/// as far as its peers, they no longer rule out its entries, and a share term lets proposers start from them.
 /// </summary>
 internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance maintenance)
 {
@@ -17,15 +17,17 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
     private IReplicaLink Own => cluster.Replicas.Links[0];
 
     /// <summary>
-    /// Repairs each key of the share whose entry the peer rules out. Only the rows that the peer's catch-up has not
-    /// examined can be such entries, so this reads the end of the change index.
+    /// Repairs each key whose entry the peer rules out. Only the rows that the peer's catch-up has not examined can be
+    /// such entries, so this reads the end of the change index. The replica must be sealed, so that no more can follow.
     /// </summary>
-    /// <param name="reconciled">The peer's <see cref="ReplicaState.Reconciled"/>.</param>
-    /// <param name="share">A term that this replica has promised, so that no older write can follow the check.</param>
+    /// <param name="own">This replica's <see cref="ReplicaState.Reconciled"/>.</param>
     /// <returns>False if a replica did not answer, or a repair failed.</returns>
-    public async Task<bool> RepairAsync(IReplicaLink peer, Ballot reconciled, ShareTerm share, Quorum quorum)
+    public async Task<bool> RepairAsync(IReplicaLink peer, Ballot own, Quorum quorum)
     {
-        if (reconciled.IsNone) return true;
+        if (await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, cluster) is not PeerReply.CopyPoint point)
+            return false;
+        var reconciled = point.Reconciled;
+        if (reconciled <= own) return true;
         var since = 0L;
         while (true)
         {
@@ -34,9 +36,7 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
             since = Math.Max(since, progress.Examined.GetValueOrDefault(cluster.Self));
             var changes = new PeerRequest.Changes(since, Limits.PageKeys);
             if (await AskAsync(Own, changes, quorum) is not PeerReply.Changes { Keys: var page }) return false;
-            var older = page
-                .Where(row => !row.Accepted.IsNone && row.Accepted < reconciled)
-                .Where(row => share.OwnerOf(row.Key) == cluster.Self);
+            var older = page.Where(row => !row.Accepted.IsNone && row.Accepted < reconciled);
             if (!await RepairAsync([.. older.Select(row => row.Key)], peer, reconciled, quorum)) return false;
 
             // A page that is not full reaches the last change, so no row is missed because a promise has moved it.
@@ -51,9 +51,7 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
         foreach (var chunk in stranded.Chunk(Parallel))
             if ((await Task.WhenAll(chunk.Select(maintenance.RepairAsync))).Contains(false))
                 return false;
-
-        // A repair succeeds at any majority, so this replica may not have stored it.
-        return await FindAsync(stranded, peer, reconciled, quorum) is [];
+        return true;
     }
 
     /// <returns>The keys whose entry at this replica the peer rules out; null if either does not answer.</returns>
@@ -62,7 +60,10 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
         if (keys.Length == 0) return keys;
         if (await Own.AskBallotsAsync(keys, quorum) is not { Held: var own }) return null;
         if (await peer.AskBallotsAsync(keys, quorum) is not { Held: var theirs }) return null;
-        return [.. keys.Where((_, i) => new ReportedEntry(theirs[i].Accepted, reconciled).RulesOut(own[i].Accepted))];
+        return [.. keys.Where((_, i) => IsRuledOut(own[i].Accepted, theirs[i].Accepted))];
+
+        bool IsRuledOut(Ballot mine, Ballot held) =>
+            new ReportedEntry(held, reconciled).RulesOut(new(mine, Reconciled: Ballot.None));
     }
 
     private Task<PeerReply> AskAsync(IReplicaLink link, PeerRequest request, Quorum quorum) =>

@@ -154,6 +154,7 @@ public sealed class GoldenTests
             "3C" + "0502" + BallotHex + "01" + "03070007" + "01" + ValueHex + "00"
         },
         { new PeerReply.Pong(Status with { ActiveSilos = new(6) }), "02" + StatusHex[..^2] + "05" + "06000000" },
+        { new PeerReply.Pong(Status with { Reconciled = Second }), "02" + StatusHex[..^2] + "21" + BallotHex },
         {
             new PeerReply.Pong(Status with
             {

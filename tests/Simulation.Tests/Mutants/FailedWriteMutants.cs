@@ -16,21 +16,23 @@ internal static class FailedWriteMutants
     private static IEnumerable<Mutant> LosingWrites =>
     [
         new("a reconciled replica rules out entries above its seal", 300,
-            new Edit(typeof(ReportedEntry), "RulesOut", "other < Reconciled", "!Reconciled.IsNone"))
+            new Edit(typeof(ReportedEntry), "RulesOut", " && other.Accepted < Reconciled", ""))
         {
             Check = typeof(ShellRun).FullName!,
             IsJudgedByClients = true,
         },
         Wrong("a replica is reconciled without a copy", "WritesThatOneSurvivorMissedAreKept",
             new(typeof(Reconciler), "SealAndCopyAsync", "!await copy.AwaitCopyAsync(cancellation)", "copy is null")),
-        Wrong("a replica is reconciled without a peer's seal", "WritesThatOneSurvivorMissedAreKept",
+        Wrong("a replica is reconciled without a peer's seal", "ASealThatNoPeerStoredRulesOutNothing",
             new(typeof(Reconciler), "SealAndCopyAsync", "if (!await ConfirmsAsync(peer, seal, quorum)) return false;",
                 "")),
-        Wrong("a replica is reconciled with a minority", "WritesThatOneSurvivorMissedAreKept",
+        Wrong("a replica is reconciled with a minority", "ASealThatNoPeerStoredRulesOutNothing",
             new(typeof(Reconciler), "TryReconcileAsync", "copied[i]", "copied.Length > i")),
         Wrong("a replica is reconciled with a peer that was cleared", "AnUnfinishedClearHidesNoWrite",
             new(typeof(Reconciler), "SealAndCopyAsync", "new Request.InstallEpoch(seal.Epoch)",
                 "new Request.AskEpoch()")),
+        Wrong("a lost row rules out the copy of a replica that is reconciled as far", "ALostRowRulesOutNothing",
+            new(typeof(ReportedEntry), "RulesOut", " && other.Reconciled < Reconciled", "")),
     ];
 
     /// <summary>Each of these lets a failed write take effect long afterward.</summary>
@@ -46,8 +48,12 @@ internal static class FailedWriteMutants
             new(typeof(Acceptor), "OnPrepare", "Reconciled = state.Reconciled", "Reconciled = Ballot.None")),
         Wrong("a backup takes a failed write", "ABackupLeavesOutAFailedWrite",
             new(typeof(SnapshotMerge), "Newest", "pages[i].Reconciled", "Ballot.None")),
-        Wrong("a share term is used with a failed write in its rows", "AClaimDoesNotBuildOnAFailedWrite",
-            new(typeof(SharePreparer), "TryPrepareAsync", "point.Reconciled", "Ballot.None")),
+        Wrong("a share term is used with a failed write in its rows", "ANodeThatCannotReconcileDoesNotBuildOnAFailedWrite",
+            new(typeof(SharePreparer), "TryPrepareAsync", "point?.Reconciled", "Ballot.None")),
+        Wrong("a returning replica is reconciled with its failed writes", "AClaimDoesNotBuildOnAFailedWrite",
+            new(typeof(StrandedRows), "RepairAsync", "reconciled <= own", "reconciled >= own")),
+        Wrong("a voter that is heard is never absent", "ANodeThatIsHeardButNotReachedIsSealedOnce",
+            new(typeof(AbsentVoters), "Find", "!known.Contains(node) || ", "known.Contains(node) && ")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

@@ -34,9 +34,11 @@ internal static class ControlKeyScenarios
         Expect(2, stage['B'].Disk.Content.State.Epoch, "the clear epoch");
     }
 
+    /// <summary>No seal arrives, as while a replica is behind, so only the settling of the key can decide it.</summary>
     private static void AClearThatOneNodeAcceptedNeverHappens(Stage stage)
     {
         stage.Strand(ControlKeys.ClearTarget, ClearAsync);
+        stage.World.Loses = request => request is PeerRequest.Protocol(Request.Seal);
         ALaterPutSurvives(stage);
     }
 

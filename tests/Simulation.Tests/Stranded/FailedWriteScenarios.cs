@@ -23,6 +23,8 @@ internal static class FailedWriteScenarios
         (3, ABackupLeavesOutAFailedWrite), (3, AClaimDoesNotBuildOnAFailedWrite), (3, ASecondAbsenceIsDecidedToo),
         (3, WritesThatOneSurvivorMissedAreKept), (3, AnUnfinishedClearHidesNoWrite),
         (3, AnAbsentNodeIsSealedOnce), (3, ChangesThatOutlastAPartitionAreAppliedOnce),
+        (3, ANodeThatIsHeardButNotReachedIsSealedOnce), (3, ALostRowRulesOutNothing),
+        (3, ASealThatNoPeerStoredRulesOutNothing), (3, ANodeThatCannotReconcileDoesNotBuildOnAFailedWrite),
     ];
 
     private static void TheWritesOfACrashedNodeStayFailed(Stage stage) =>
@@ -142,6 +144,21 @@ internal static class FailedWriteScenarios
         stage.Start("A");
         stage['A'].Server = null;
         stage.Until("A has a share term", () => stage['A'].Host!.Cluster.Share is not null);
+        ExpectAnIncrementToSkipTheFailedWrite(stage, key);
+    }
+
+    private static void ANodeThatCannotReconcileDoesNotBuildOnAFailedWrite(Stage stage)
+    {
+        var key = StrandAndDecide(stage);
+        stage.World.Loses = IsSeal;
+        stage.Start("A");
+        stage['A'].Server = null;
+        stage.Pass(Stranding.AWhile);
+        ExpectAnIncrementToSkipTheFailedWrite(stage, key);
+    }
+
+    private static void ExpectAnIncrementToSkipTheFailedWrite(Stage stage, Key key)
+    {
         var increment = Change.Increment(stage.World.NewId(), 10);
         var result = stage.Ask('A', host => host.ProposeAsync(key, increment));
         Expect(true, result is WriteResult.Committed, $"an increment ends as {result}");
@@ -173,6 +190,18 @@ internal static class FailedWriteScenarios
         stage.Crash("B");
         stage.Reconnect();
         foreach (var key in keys) stage.Expect('A', key, 2);
+    }
+
+    /// <summary>B never learns of C's seal, so it still chooses entries below it, with A.</summary>
+    private static void ASealThatNoPeerStoredRulesOutNothing(Stage stage)
+    {
+        var keys = KeysOfA(stage, 1);
+        stage.World.WithoutPongs = stage['C'];
+        WriteJustBeforeTheSeal(stage, keys);
+        stage.Crash("B");
+        stage.World.WithoutPongs = null;
+        stage.Reconnect();
+        stage.Expect('A', keys[0], 2);
     }
 
     /// <summary>B alone is cleared between its seal and C's copy, so the copy finds nothing.</summary>
@@ -220,6 +249,44 @@ internal static class FailedWriteScenarios
         }
         Expect(seal, stage['B'].Disk.Content.State.Seal, "B's seal");
         Expect(seal, stage['C'].Disk.Content.State.Reconciled, "C's reconciled ballot");
+    }
+
+    /// <summary>A restarts immediately, at an address that its peers learn much later.</summary>
+    private static void ANodeThatIsHeardButNotReachedIsSealedOnce(Stage stage)
+    {
+        var keys = KeysOfA(stage, 2);
+        stage.Write('A', keys[0], 1);
+        stage.Pass(100);
+        Strand(stage, [(keys[0], Put(stage, 2))], () => stage.Crash("A"));
+        stage.Start("A");
+        var server = stage['A'].Server;
+        stage['A'].Server = null;
+        stage.UntilReconciled("BC");
+        stage.Pass(Stranding.AWhile);
+        var seal = stage['B'].Disk.Content.State.Seal;
+        stage.Write('A', keys[1], 1);
+        stage.Pass(Stranding.AWhile);
+        Expect(seal, stage['B'].Disk.Content.State.Seal, "B's seal");
+        stage.Expect('B', keys[0], 1);
+        stage['A'].Server = server;
+        stage.Pass(Stranding.AWhile);
+        stage.Expect('B', keys[0], 1);
+    }
+
+    /// <summary>C loses a row unnoticed, after an ordinary absence of A. The other copies must survive that.</summary>
+    private static void ALostRowRulesOutNothing(Stage stage)
+    {
+        var key = KeysOf(stage, 'B', 1)[0];
+        stage.Write('B', key, 1);
+        stage.Pass(Stranding.AWhile);
+        stage.Crash("A");
+        stage.UntilReconciled("BC");
+        stage.Return();
+        stage.UntilReconciled("A");
+        stage.Crash("B");
+        stage['C'].Disk.Content.Damage(key, null);
+        stage.Ask('A', host => host.Operations.Maintenance.RepairAsync(key));
+        stage.Expect('A', key, 1);
     }
 
     /// <summary>A's accepts are ruled out while their callers wait, so A must propose the changes again.</summary>

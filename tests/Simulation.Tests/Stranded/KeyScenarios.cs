@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Peers;
 using OrleansKv.Simulation.Shells;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
@@ -11,7 +12,7 @@ internal static class KeyScenarios
     [
         (3, AStrandedExpiryLeavesALaterPut), (3, AStrandedExpiryLeavesANewLease), (3, OutdatedSizesRefuseNothing),
         (3, ASettledPutNeverReturns), (3, ASettledNewKeyNeverReturns), (3, ASettledDeleteNeverReturns),
-        (3, ASettledTransactionNeverReturns), (3, AnEarlyPlainReadSettlesNothing),
+        (3, ASettledTransactionNeverReturns), (3, APlainReadSettlesNothing),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -87,10 +88,11 @@ internal static class KeyScenarios
         stage.Expect('A', Y, null);
     }
 
-    /// <summary>A returns before the survivors miss it. Shows that these scenarios do strand their writes.</summary>
-    private static void AnEarlyPlainReadSettlesNothing(Stage stage)
+    /// <summary>The survivors cannot seal (rule R190). Shows that these scenarios do strand their writes.</summary>
+    private static void APlainReadSettlesNothing(Stage stage)
     {
         stage.Strand(X, host => host.ProposeAsync(X, Put(stage, 2)));
+        stage.World.Loses = request => request is PeerRequest.Protocol(Request.Seal);
         stage.Expect('B', X, null);
         stage.Return();
         stage.Expect('B', X, 2);

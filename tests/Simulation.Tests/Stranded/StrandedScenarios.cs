@@ -8,7 +8,7 @@ namespace OrleansKv.Simulation.Stranded;
 internal static class StrandedScenarios
 {
     public static readonly IReadOnlyDictionary<string, (int Voters, Action<Stage> Play)> All =
-        KeyScenarios.All.Concat(FailedWriteScenarios.All).Concat(ControlKeyScenarios.All)
+        KeyScenarios.All.Concat(FailedWriteScenarios.All).Concat(FaultSweeps.All).Concat(ControlKeyScenarios.All)
             .ToDictionary(scenario => scenario.Play.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>

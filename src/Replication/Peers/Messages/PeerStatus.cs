@@ -28,6 +28,9 @@ public sealed record PeerStatus(
     /// <summary>The lowest version of the history policies that the node's writes use; 0 for none.</summary>
     public long UsedPolicies { get; init; }
 
+    /// <summary>How far the node's replica is reconciled, so that a returning peer follows (rule R192).</summary>
+    public Ballot Reconciled { get; init; }
+
     /// <summary>The node's speed measurements. Only pongs have them.</summary>
     internal SpeedReport? Speed { get; init; }
 }

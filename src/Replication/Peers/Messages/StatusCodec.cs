@@ -1,4 +1,5 @@
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Peers;
 
@@ -12,6 +13,9 @@ internal static class StatusCodec
 
     /// <summary>Status flag: a <see cref="SpeedReport"/> follows.</summary>
     private const int WithSpeed = 16;
+
+    /// <summary>Status flag: the reconciled ballot follows.</summary>
+    private const int WithReconciled = 32;
 
     /// <summary>
     /// The bit for <see cref="SpeedReport.IsSwamped"/> in the set of recovering nodes. No node has the number 0, so
@@ -32,9 +36,11 @@ internal static class StatusCodec
         var hasPolicies = status.StoredPolicies > 0 || status.UsedPolicies > 0;
         if (hasPolicies) reason |= WithPolicies;
         if (status.Speed is not null) reason |= WithSpeed;
+        if (!status.Reconciled.IsNone) reason |= WithReconciled;
         to.Byte((byte)(status.ActiveSilos.IsEmpty ? reason : reason | WithSilos));
         if (!status.ActiveSilos.IsEmpty) to.UInt32(status.ActiveSilos.Bits);
         if (status.Speed is { } speed) Write(to, speed);
+        if (!status.Reconciled.IsNone) EntryCodec.Write(to, status.Reconciled);
         if (!hasPolicies) return;
         to.Number(status.StoredPolicies);
         to.Number(status.UsedPolicies);
@@ -47,9 +53,10 @@ internal static class StatusCodec
         var last = from.Byte();
         if ((last & WithSilos) != 0) status = status with { ActiveSilos = new(from.UInt32()) };
         if ((last & WithSpeed) != 0) status = status with { Speed = ReadSpeed(ref from) };
+        if ((last & WithReconciled) != 0) status = status with { Reconciled = EntryCodec.ReadBallot(ref from) };
         if ((last & WithPolicies) != 0)
             status = status with { StoredPolicies = from.Number(), UsedPolicies = from.Number() };
-        return (last & ~(WithSilos | WithPolicies | WithSpeed)) switch
+        return (last & ~(WithSilos | WithPolicies | WithSpeed | WithReconciled)) switch
         {
             0 => status,
             1 => status with { IsYielding = true },
