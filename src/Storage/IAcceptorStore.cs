@@ -36,6 +36,9 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     string? Loss { get; }
 
+    /// <summary>A peer's unrefuted report that this disk is outdated (rule R187); null if there is none.</summary>
+    string? Objection { get; }
+
     /// <summary>
     /// The newest boot and the highest change number that this replica has seen of each peer's disk, as of the last
     /// commit. They reveal a disk that was rolled back.

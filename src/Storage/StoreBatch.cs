@@ -34,6 +34,9 @@ public sealed class StoreBatch
     /// <summary>Marks this disk as one that must never vote again, and says why. Null: unchanged.</summary>
     public string? Loss { get; set; }
 
+    /// <summary>The new <see cref="IAcceptorStore.Objection"/>. Empty erases it; null leaves it unchanged.</summary>
+    public string? Objection { get; set; }
+
     /// <summary>
     /// For a <see cref="Sweep"/>, the keys whose rows and change numbers are kept while all others are erased. Such a
     /// batch contains nothing else. Null for any other batch.
@@ -41,7 +44,7 @@ public sealed class StoreBatch
     public IReadOnlyList<Key>? Survivors { get; init; }
 
     public bool IsEmpty => Rows.Count == 0 && State is null && Configuration is null && Progress.Count == 0
-        && Peers.Count == 0 && Loss is null && Level == 0 && Survivors is null;
+        && Peers.Count == 0 && Loss is null && Objection is null && Level == 0 && Survivors is null;
 
     public bool HasPeer(NodeId node)
     {
@@ -50,6 +53,9 @@ public sealed class StoreBatch
                 return true;
         return false;
     }
+
+    /// <summary>The store's objection after this batch.</summary>
+    internal string? ObjectionAfter(string? before) => Objection is "" ? null : Objection ?? before;
 
     /// <summary>The change number before the first row of this batch.</summary>
     /// <param name="last">The number assigned last before it.</param>

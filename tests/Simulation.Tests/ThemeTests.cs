@@ -96,6 +96,16 @@ public sealed class ThemeTests
         Demand(edits > 0, $"the cluster file was edited {edits} times");
     }
 
+    /// <remarks>Rules R186 and R187.</remarks>
+    [Fact, Trait("Part", "voters")]
+    public void An_operator_who_mixes_up_the_folders_of_two_voters_loses_nothing()
+    {
+        var refusals = 0;
+        Search.OfHosts(world => refusals += world.Mistaken.Refusals)
+            .Run("mixed-up-folders", usually: 6, inLongRuns: 300);
+        Demand(refusals > 0, $"{refusals} replacements were refused");
+    }
+
     /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
     [Theory, Trait("Part", "voters")]
     [InlineData("changes", 16), InlineData("new-keys-changes", 2)]

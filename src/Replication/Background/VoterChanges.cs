@@ -116,7 +116,10 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var asked = change.Replace | (mine.IsJoint ? default : voting | (change.Add - mine.Current));
         var hellos = await Task.WhenAll(
             links.All.Where(link => asked.Contains(link.Node)).Select(link => link.Connection.GreetAsync()));
-        return new(cluster.Self, voters.Listed, voting, hellos.OfType<Hello>().ToDictionary(hello => hello.Node));
+        return new(cluster.Self, voters.Listed, voting, hellos.OfType<Hello>().ToDictionary(hello => hello.Node))
+        {
+            Objection = voters.Objection,
+        };
     }
 
     /// <summary>

@@ -59,17 +59,52 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         // A cloned cluster trusts no real voter. It learns that it is the clone when their majority contradicts it.
         if (evidence is not null && isStarting && IsOutvoted(theirs)) return new() { Loss = evidence };
         if (trust == Trust.None) return default;
-        if (evidence is not null) return new() { Objection = $"remembers that {evidence}" };
-        if (met.Contradiction(theirs) is not null) return default;
+        var objection = ObjectionIn(theirs, mine);
+        if (evidence is not null || met.Contradiction(theirs) is not null) return new() { Objection = objection };
 
-        // This node may have missed a change of voters, and only one new voter may be up to report it.
-        var dropsThisDisk = theirs.Configuration is { } later && later.ConfigurationEpoch > mine!.ConfigurationEpoch
-            && !later.HasMember(options.Node, store.Identity.DiskId);
+        // This node may have missed a change of voters, and only one new voter may be up to report it (rule R186). Only
+        // an answer is sure to include what the sender has seen: a hello from before its store was open does not. Two
+        // voters change only together, so neither can miss a change that would give it a majority.
+        var mayHaveMissedChange = isAnswer && IsIsolated && mine is not { IsJoint: false, Voters.Length: 2 };
         return new()
         {
-            Objection = dropsThisDisk ? "has a later configuration without this disk" : null,
-            FollowsConfiguration = IsIsolated,
+            Objection = objection,
+            FollowsConfiguration = mayHaveMissedChange && (isStarting || objection is null),
         };
+    }
+
+    /// <summary>
+    /// The objection that must keep one of two voters from replacing the other's disk; null if there is none (R187).
+    /// </summary>
+    /// <param name="isServing">Whether this node has reached a majority since it started.</param>
+    public string? LastingObjection(Hello theirs, ClusterConfiguration? mine, bool isServing)
+    {
+        if (mine is not { Voters.Length: 2 } || !mine.HasMember(options.Node, store.Identity.DiskId)) return null;
+        var counts = TrustIn(theirs, mine) switch
+        {
+            Trust.Full => true,
+
+            // The other voter has confirmed this disk, which cannot have gone backward while the node ran.
+            _ when isServing => false,
+            Trust.Doubtful => true,
+
+            // A damaged voter is still a witness. An empty or replaced disk may remember a copy of this one instead.
+            _ => theirs.IsLost && IsLaterVoter(theirs, mine),
+        };
+        return counts ? ObjectionIn(theirs, mine) : null;
+    }
+
+    /// <summary>Whether the sender votes in a configuration that may have followed this node's.</summary>
+    private static bool IsLaterVoter(Hello hello, ClusterConfiguration mine) =>
+        hello.Configuration is { } theirs && theirs.HasMember(hello.Node, hello.DiskId) && theirs.MayDescendFrom(mine);
+
+    /// <summary>How a hello calls this disk outdated, as text that follows the sender's name; or null.</summary>
+    private string? ObjectionIn(Hello theirs, ClusterConfiguration? mine)
+    {
+        if (EvidenceOfLoss(theirs) is { } evidence) return $"remembers that {evidence}";
+        var dropsThisDisk = theirs.Configuration is { } later && later.ConfigurationEpoch > mine?.ConfigurationEpoch
+            && !later.HasMember(options.Node, store.Identity.DiskId) && met.Contradiction(theirs) is null;
+        return dropsThisDisk ? "has a later configuration without this disk" : null;
     }
 
     private Trust TrustIn(Hello hello, ClusterConfiguration? mine)
@@ -82,8 +117,7 @@ internal sealed class HelloJudge(MetPeers met, IAcceptorStore store, ReplicaOpti
         if (mine is null || isMember) return Trust.Full;
 
         // The sender was added later, either here or in a test cluster. A single voter has no one else to ask.
-        if (hello is not { IsLost: false, Configuration: { } theirs }) return Trust.None;
-        if (!theirs.HasMember(hello.Node, hello.DiskId) || !theirs.MayDescendFrom(mine)) return Trust.None;
+        if (hello is not { IsLost: false, Configuration: { } theirs } || !IsLaterVoter(hello, mine)) return Trust.None;
         return mine.Voters.Length == 1 || theirs.ToQuorum().IsMet(met.HoldersOf(theirs)) ? Trust.Full : Trust.Doubtful;
     }
 

@@ -7,12 +7,16 @@ namespace OrleansKv.Replication.Cluster;
 /// <param name="Listed">The nodes in this voter's cluster file.</param>
 /// <param name="Voting">The voters that this voter reaches, including itself.</param>
 /// <param name="Met">The hellos with which new disks and voters have answered.</param>
-internal sealed record Survey(NodeId Self, NodeSet Listed, NodeSet Voting, IReadOnlyDictionary<NodeId, Hello> Met);
+internal sealed record Survey(NodeId Self, NodeSet Listed, NodeSet Voting, IReadOnlyDictionary<NodeId, Hello> Met)
+{
+    /// <inheritdoc cref="StandingObjection.Advice"/>
+    public string? Objection { get; init; }
+}
 
 /// <summary>
 /// Checks whether a change of the voters can begin now, and computes the next configuration, without I/O or state. It
-/// refuses changes that could not finish. Safety needs only that new disks are empty, which
-/// <see cref="Background.VoterChanges"/> checks (rule R73).
+/// refuses changes that could not finish. Safety needs only that a voter which decides alone is not outdated (rule
+/// R187), and that new disks are empty, which <see cref="Background.VoterChanges"/> checks (rule R73).
 /// </summary>
 internal static class Reconfiguration
 {
@@ -22,6 +26,8 @@ internal static class Reconfiguration
         ClusterConfiguration mine, VoterChange change, Survey survey)
     {
         var begun = new VoterChangeResult(change.AppliedTo(mine.Current));
+        if (survey.Objection is { } objection && IsSoleSurvivor(mine, change, survey.Self))
+            return (begun with { Refusal = $"Nothing was replaced: {objection}." }, null);
         if (mine.IsJoint) return PlanDuringChange(mine, change, survey, begun);
         if (begun.Voters == mine.Current && change.Replace.IsEmpty) return (begun with { IsDone = true }, null);
         var added = (begun.Voters - mine.Current) | change.Replace;

@@ -24,6 +24,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     private readonly TimeProvider _time;
     private readonly LogThrottle _refused;
     private readonly VoteCheck _check;
+    private readonly StandingObjection _objection;
     private volatile IReadOnlyDictionary<NodeId, (string Http, string Peer)> _nodes;
     private volatile ClusterConfiguration? _configuration;
 
@@ -65,6 +66,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
             Advice = options.Advice,
         };
         _check = new(options, identity.DiskId, time);
+        _objection = new(replica);
         _known = _configuration = replica.Store.Configuration;
         if ((noVote ?? replica.Store.Loss) is { } reason) LoseVote(reason);
         if (_configuration is { } stored) Apply(_formation.OnStored(stored));
@@ -107,7 +109,10 @@ internal sealed class Voters : ILocalIdentity, INodeState
     public bool IsNonVoter => NoVoteReason is not null;
 
     /// <inheritdoc cref="VoteCheck.Obstacle"/>
-    public string? CheckObstacle => _loss is null ? _check.Obstacle : null;
+    public string? CheckObstacle => _loss is null ? _check.Obstacle ?? Objection : null;
+
+    /// <inheritdoc cref="StandingObjection.Advice"/>
+    public string? Objection => NoVoteReason is null ? _objection.Advice : null;
 
     /// <inheritdoc cref="ReplicaOptions.Advice"/>
     public VoteAdvice? Advice => _options.Advice;
@@ -188,7 +193,16 @@ internal sealed class Voters : ILocalIdentity, INodeState
 
     public NodeSet Listed => NodeSet.Of(_nodes.Keys);
 
-    public void MarkServing() => _isServing = true;
+    /// <summary>Records that this node has reached a majority, which refutes any objection to its disk.</summary>
+    public void MarkServing()
+    {
+        lock (_gate)
+        {
+            _isServing = true;
+            _objection.Text = null;
+        }
+        _ = _objection.StoreAsync();
+    }
 
     /// <summary>Called once a second. Notices a majority, or that a node which objected has stopped.</summary>
     public void Tick()
@@ -199,6 +213,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
             _judge.NoteMajority(hasMajority);
             CheckAnswered();
         }
+        _ = _objection.StoreAsync();
     }
 
     /// <summary>Stores a higher feature level, and then uses it.</summary>
@@ -275,6 +290,7 @@ internal sealed class Voters : ILocalIdentity, INodeState
     {
         var hasMajority = HasMajorityWithPeers;
         HelloVerdict verdict;
+        string? lasting;
         lock (_gate)
         {
             _judge.NoteMajority(hasMajority);
@@ -292,9 +308,18 @@ internal sealed class Voters : ILocalIdentity, INodeState
             verdict = _judge.Judge(theirs, isAnswer, _configuration, isStarting: !_check.IsOver);
             if (verdict.Loss is { } evidence) MarkLost(theirs.Node, evidence);
             if (verdict.Objection is { } objection) _check.Objected(theirs.Node, objection);
+            lasting = _loss is null ? _judge.LastingObjection(theirs, _configuration, IsServing) : null;
+            if (lasting is not null) _objection.Text ??= $"{theirs.Node} {lasting}";
             if (theirs.Configuration is not { } known) Apply(_formation.On(theirs, _configuration, IsServing));
             else if (verdict.FollowsConfiguration) Learn(known);
         }
+        if (lasting is not null)
+        {
+            // An older release could not read the objection. If the other voter has answered, neither runs one.
+            if (AwaitsUpgrade && isAnswer && IsOfCluster(theirs.Node)) await RaiseLevelAsync(FeatureLevel.Oldest);
+            await _objection.StoreAsync();
+        }
+
         // Adopt first, so that the response carries the new configuration and the stream needs no second hello. Another
         // cluster's configuration is never adopted, but may show that this node has the wrong folder.
         if (theirs.Configuration is { } other

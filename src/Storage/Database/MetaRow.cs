@@ -17,6 +17,7 @@ internal static class MetaRow
     public const string Seal = "seal";
     public const string Reconciled = "reconciled";
     public const string Loss = "loss";
+    public const string Objection = "objection";
     public const string Origin = "origin";
 
     /// <summary>The name of the row that stores the feature level, if that is above the first level.</summary>
@@ -142,6 +143,7 @@ internal static class MetaRow
         if (name == Level) return state with { Level = ReadLevel(ref from) };
         if (name == Origin) return state with { Origin = new(from.Guid(), from.Number()) };
         if (name == Loss) return state with { Loss = from.Text(LongestLoss) };
+        if (name == Objection) return state with { Objection = from.Text(LongestLoss) };
         if (name.StartsWith(ProgressPrefix, StringComparison.Ordinal))
         {
             var progress = MetaCodec.ReadProgress(ref from);

@@ -140,6 +140,8 @@ internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged =
         foreach (var progress in batch.Progress) Meta(MetaRow.Progress(progress.Peer), progress, MetaCodec.Write);
         foreach (var peer in batch.Peers) Meta(MetaRow.Start(peer.Node), peer, StartCodec.Write);
         if (batch.Loss is { } loss) Meta(MetaRow.Loss, loss, (to, text) => to.Text(text));
+        if (batch.Objection is "") _write.Delete(database.Meta, Encoding.UTF8.GetBytes(MetaRow.Objection));
+        else if (batch.Objection is { } objection) Meta(MetaRow.Objection, objection, (to, text) => to.Text(text));
         if (batch.Level != 0)
             Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.LevelVersion);
     }
@@ -196,6 +198,8 @@ internal sealed record CommittedState(
 
     public StoreOrigin? Origin { get; init; }
 
+    public string? Objection { get; init; }
+
     /// <summary>
     /// The key counts and maxima; null below feature level 4, or if the rows had not been counted by the last commit.
     /// </summary>
@@ -220,6 +224,7 @@ internal sealed record CommittedState(
     {
         Level = Math.Max(Level, batch.Level),
         Origin = Origin,
+        Objection = batch.ObjectionAfter(Objection),
     };
 }
 

@@ -18,6 +18,7 @@ public sealed class MemoryStore : IAcceptorStore
     private long _lastChange;
     private long _erasedUpTo;
     private string? _loss;
+    private string? _objection;
     private bool _isClosed;
 
     public MemoryStore(NodeId node, Guid diskId)
@@ -61,6 +62,8 @@ public sealed class MemoryStore : IAcceptorStore
     public long ErasedUpTo => ReadState(() => _erasedUpTo);
 
     public string? Loss => ReadState(() => _loss);
+
+    public string? Objection => ReadState(() => _objection);
 
     public IReadOnlyCollection<PeerStart> Peers => ReadState(() => _peers.Values.ToArray());
 
@@ -146,6 +149,7 @@ public sealed class MemoryStore : IAcceptorStore
             _configuration = batch.Configuration ?? _configuration;
             _level = Math.Max(_level, batch.Level);
             _loss = batch.Loss ?? _loss;
+            _objection = batch.ObjectionAfter(_objection);
             _lastChange = batch.NumberBeforeRows(_lastChange);
             foreach (var progress in batch.Progress) _progress[progress.Peer] = progress;
             foreach (var peer in batch.Peers) _peers[peer.Node] = peer;
@@ -215,6 +219,7 @@ public sealed class MemoryStore : IAcceptorStore
         Room = Room,
         Sweeps = Sweeps,
         _loss = _loss,
+        _objection = _objection,
     };
 
     /// <summary>Reads the store's metadata, which unlike the rows stays readable after the store is closed.</summary>

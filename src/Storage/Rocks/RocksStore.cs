@@ -92,6 +92,8 @@ public sealed class RocksStore : IAcceptorStore
 
     public string? Loss => _committed.Loss ?? _damage.First;
 
+    public string? Objection => _committed.Objection;
+
     public IReadOnlyCollection<PeerStart> Peers => [.. _committed.Peers.Values];
 
     public long Count => _committed.Count;

@@ -29,10 +29,12 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     /// <param name="timing">Null: deadlines that a busy machine keeps.</param>
     /// <param name="limits">Null: the default limits.</param>
     protected LocalCluster NewCluster(
-        bool hasSilos = true, object? membership = null, object? timing = null, object? limits = null)
+        bool hasSilos = true, object? membership = null, object? timing = null, object? limits = null,
+        string names = "ABC")
     {
         timing ??= PatientCluster.Timing;
-        var cluster = new LocalCluster(timing: timing, limits: limits, hasSilos: hasSilos, membership: membership);
+        var cluster = new LocalCluster(
+            timing: timing, limits: limits, hasSilos: hasSilos, membership: membership, names: names);
         _own.Add(cluster);
         return cluster;
     }

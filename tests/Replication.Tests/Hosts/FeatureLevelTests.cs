@@ -39,7 +39,11 @@ public sealed class FeatureLevelTests
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls($"http://{cluster.PeerAddress("B")}");
         await using var older = builder.Build();
-        older.Run(context => Task.FromResult(context.Response.StatusCode = 400));
+        older.Run(context =>
+        {
+            context.Response.StatusCode = 400;
+            return Task.CompletedTask;
+        });
         await older.StartAsync();
 
         await cluster.StartAsync("A");

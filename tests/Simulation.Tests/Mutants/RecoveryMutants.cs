@@ -7,7 +7,9 @@ using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>Wrong readings of the rules about old disks and operators' procedures (R41 and R172 to R174).</summary>
+/// <summary>
+/// Wrong readings of the rules about old disks and operators' procedures (R41, R172 to R174, R186 and R187).
+/// </summary>
 internal static class RecoveryMutants
 {
     private static readonly Edit AnswersAnyRead = new(
@@ -26,7 +28,11 @@ internal static class RecoveryMutants
     private static readonly Edit AwaitsUnlistedNewVoters = new(
         typeof(VoteCheck), "Update", "(listed | configuration.Current)", "(listed | configuration.ToQuorum().Members)");
 
-    public static IEnumerable<Mutant> All => [.. BySeeds, .. OfRequests, .. OfHellos, .. OfProcedures];
+    private static readonly Edit IgnoresObjection = new(
+        typeof(Reconfiguration), "Plan", "is { } objection", "is { Length: 0 } objection");
+
+    public static IEnumerable<Mutant> All =>
+        [.. BySeeds, .. OfRequests, .. OfHellos, .. OfDoubtfulPeers, .. OfObjections, .. OfProcedures];
 
     /// <summary>Random runs of the operators find the bugs of release 0.9.</summary>
     private static IEnumerable<Mutant> BySeeds =>
@@ -34,6 +40,7 @@ internal static class RecoveryMutants
         InTheme("copied-folders", "a read at a cleared copy clears the cluster", AnswersAnyRead, ReadsInOwnEpoch),
         InTheme("old-disks", "a read at a replaced disk spreads its stranded clear", AnswersAnyRead, ReadsInOwnEpoch),
         InTheme("copied-folders", "a copy takes the vote of a healthy disk", BelievesCopies),
+        InTheme("mixed-up-folders", "an old copy replaces the disk that has objected to it", IgnoresObjection),
         InTheme("shrinking", "removed nodes are stopped while the voters need them", ConfirmsAlone),
         InTheme("shrinking", "no message says how to end the wait for a dead node", new Edit(
             typeof(VoteCheck), "Explain", "advice?.Unlist ??", "advice?.Unlist ?? \"wait\" ??")),
@@ -70,9 +77,9 @@ internal static class RecoveryMutants
         In("stale-majority", "a majority of a later configuration is not trusted", new(
             typeof(HelloJudge), "TrustIn", "|| theirs.ToQuorum().IsMet(met.HoldersOf(theirs))", "")),
         In("one-new-voter-left", "an isolated node never follows a single new voter", new(
-            typeof(HelloJudge), "Judge", "FollowsConfiguration = IsIsolated", "FollowsConfiguration = false")),
+            typeof(HelloJudge), "Judge", "&& IsIsolated", "&& mine is null")),
         In("removed-nodes-return", "a node votes although a new voter has a configuration without it", new(
-            typeof(HelloJudge), "Judge", "Objection = dropsThisDisk ?", "Objection = mine is null ?")),
+            typeof(HelloJudge), "ObjectionIn", "return dropsThisDisk ?", "return mine is null ?")),
         In("copy-of-replaced-disk", "a configuration with a dropped disk is believed", new(
             typeof(ClusterConfiguration), "MayDescendFrom", "voter.Joined > earlier.ConfigurationEpoch",
             "voter.Joined > 0")),
@@ -82,6 +89,38 @@ internal static class RecoveryMutants
             typeof(HelloJudge), "TrustIn", "mine is null || isMember", "mine is null || (isMember && !hello.IsLost)")),
         In("restored-machine", "only the objections in answers count", new(
             typeof(Voters), "MeetAsync", "if (verdict.Objection is", "if (isAnswer && verdict.Objection is")),
+    ];
+
+    private static IEnumerable<Mutant> OfDoubtfulPeers =>
+    [
+        In("test-disk-of-three", "a doubtful configuration is adopted from a hello that is no answer", new(
+            typeof(HelloJudge), "Judge", "isAnswer && IsIsolated", "IsIsolated")),
+        In("test-disks-restart", "one of two voters adopts a doubtful configuration", new(
+            typeof(HelloJudge), "Judge", "&& mine is not { IsJoint: false, Voters.Length: 2 }", "")),
+        In("removed-in-test-cluster", "a doubtful peer removes a running voter", new(
+            typeof(HelloJudge), "Judge", "&& (isStarting || objection is null)", "")),
+    ];
+
+    private static IEnumerable<Mutant> OfObjections =>
+    [
+        In("old-survivor", "a survivor replaces the other disk despite an objection", IgnoresObjection),
+        In("old-survivor-restart", "a restart forgets an objection", new(
+            typeof(StandingObjection), "StoreAsync", "_text ?? \"\"", "\"\"")),
+        In("old-survivor-of-older-release", "the disk of an older release never stores an objection", new(
+            typeof(Voters), "MeetAsync", "AwaitsUpgrade && isAnswer", "AwaitsUpgrade && IsServing")),
+        In("replaced-survivor", "a replaced disk forgets that it was replaced", new(
+            typeof(HelloJudge), "LastingObjection", "Trust.Full => true", "Trust.Full => false")),
+        In("damaged-disk-objects", "the objection of a damaged voter is ignored", new(
+            typeof(HelloJudge), "LastingObjection", "theirs.IsLost && IsLaterVoter(theirs, mine)", "false")),
+        In("empty-disk-objects", "the objection of an empty disk forbids its replacement", new(
+            typeof(HelloJudge), "LastingObjection", "theirs.IsLost && IsLaterVoter(theirs, mine)", "true")),
+        In("test-disk-tried-first", "a voter that has served stores a doubtful objection", new(
+            typeof(HelloJudge), "LastingObjection", "_ when isServing => false,", "")),
+        In("test-disk-restart", "a majority does not refute an objection", new(
+            typeof(Voters), "MarkServing", "_objection.Text = null;", "")),
+        In("test-disk-restart", "an objection revokes the vote", new(
+            typeof(Voters), "MeetAsync", "_objection.Text ??= $\"{theirs.Node} {lasting}\"",
+            "MarkLost(theirs.Node, lasting)")),
     ];
 
     private static IEnumerable<Mutant> OfProcedures =>

@@ -122,6 +122,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Whether a <see cref="ShrinkingOperator"/> changes the voters, instead of the careless one.</summary>
     public bool Shrinks { get; init; }
 
+    /// <summary>Whether a <see cref="MistakenOperator"/> takes over from the shrinking one.</summary>
+    public bool MixesUpFolders { get; init; }
+
     /// <summary>Whether folders are copied for a test cluster, and later rejoin this one.</summary>
     public bool CopiesFolders { get; init; }
 

@@ -91,6 +91,7 @@ internal sealed class ShellRun : ISimulation
         _world.Changer.Start();
         _world.Shrinker.Start();
         _world.Copier.Start();
+        _world.Mistaken.Start();
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
@@ -129,6 +130,7 @@ internal sealed class ShellRun : ISimulation
 
     private bool IsIdle => _world.Plan switch
     {
+        { MixesUpFolders: true } => _world.Mistaken.IsDone,
         { Shrinks: true } => _world.Shrinker.IsDone,
         { Changes: > 0 } => _world.Changer.IsIdle,
         _ => _world.Operator.IsIdle,

@@ -29,6 +29,8 @@ internal static class ShellThemes
             ["old-disks"] = OldDisks,
             ["copied-folders"] = plan => OldDisks(plan) with { Replacements = 0, CopiesFolders = true },
             ["shrinking"] = plan => Changes(plan) with { Shrinks = true, Voters = 3 + (plan.Seed % 3), Spares = 1 },
+            ["mixed-up-folders"] = plan =>
+                Changes(plan) with { Shrinks = true, MixesUpFolders = true, Voters = 2, Spares = 1 },
             ["clocks"] = Clocks,
             ["stranded"] = Stranded,
             ["stranded-clears"] = plan => Stranded(plan) with { StrandsClears = true, Strandings = 1 },

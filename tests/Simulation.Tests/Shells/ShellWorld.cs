@@ -28,6 +28,7 @@ internal sealed class ShellWorld : SimulatedWorld
         Changer = new(this);
         Shrinker = new(this);
         Copier = new(this);
+        Mistaken = new(this);
         Stranding = new(this);
         _nodes.AddRange(NodeSet.First(plan.Voters).ToArray().Select(id => new ShellNode(this, id)));
     }
@@ -46,6 +47,7 @@ internal sealed class ShellWorld : SimulatedWorld
     public ShellVoterChanger Changer { get; }
     public ShrinkingOperator Shrinker { get; }
     public DivergedCopies Copier { get; }
+    public MistakenOperator Mistaken { get; }
     public Stranded.StrandingLoad Stranding { get; }
     public IReadOnlyList<ShellNode> Nodes => _nodes;
     public override int NodeCount => _nodes.Count;

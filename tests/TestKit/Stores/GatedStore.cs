@@ -35,6 +35,8 @@ public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
 
     public string? Loss => inner.Loss;
 
+    public string? Objection => inner.Objection;
+
     public DiskRoom Room
     {
         get => inner.Room;

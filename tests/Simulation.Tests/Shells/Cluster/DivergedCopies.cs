@@ -40,6 +40,36 @@ internal sealed class DivergedCopies(ShellWorld world)
         return disks;
     }
 
+    /// <summary>Returns the disk that a node has after a copy of the whole cluster has replaced its old one.</summary>
+    /// <param name="replacesAll">Whether the test cluster has replaced the other disks before.</param>
+    public static MemoryStore ReplacedInTestCluster(ShellWorld world, ShellNode node, bool replacesAll)
+    {
+        var disk = new MemoryStore(node.Id, world.NewGuid(), world.NewStart());
+        var batch = new StoreBatch { Configuration = world.Witness.Cluster };
+        foreach (var other in world.Voters.ToArray().Where(id => id != node.Id).Select(world.Node))
+        {
+            var copy = other.Disk.Content.Copy().Restart(world.NewStart()).Identity;
+            if (replacesAll) Replace(other.Id, world.NewGuid());
+            else batch.Peers.Add(new(other.Id, copy.DiskId, copy.Boot, copy.Starts.Current.Id, 0));
+        }
+        Replace(node.Id, disk.Identity.DiskId);
+        disk.Commit(batch);
+        return disk;
+
+        void Replace(NodeId id, Guid with) => batch.Configuration =
+            batch.Configuration!.Begin(world.Voters, new Dictionary<NodeId, Guid> { [id] = with }).Finish();
+    }
+
+    /// <summary>Sends the hello of a real node whose store is not open yet. It omits what the disk has seen.</summary>
+    public static void GreetBeforeOpening(ShellWorld world, MemoryStore disk)
+    {
+        var (id, listed) = (disk.Identity, NodeSet.Of(world.Addresses.Keys));
+        var hello = new Hello(id.Node, id.DiskId, $"{listed}", false, disk.Configuration) { Starts = id.Starts };
+        foreach (var node in world.Nodes.Where(node => node.Id != id.Node))
+            if (node is { Process: { IsPaused: false } process, Host: { } host })
+                process.Run(() => _ = host.Local.MeetAsync(hello, isAnswer: false));
+    }
+
     /// <summary>Gives a disk a clear epoch that the cluster never reaches, as a stranded clear of 0.8 does.</summary>
     public static void ClearAlone(MemoryStore disk) =>
         disk.Commit(new() { State = disk.State with { Epoch = disk.State.Epoch + TestClears } });

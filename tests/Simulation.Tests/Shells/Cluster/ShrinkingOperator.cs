@@ -88,7 +88,7 @@ internal sealed partial class ShrinkingOperator(ShellWorld world)
     {
         if (!world.Nodes.All(node => node.HasStoredItsVote)) return Phase.Forming;
         world.AddNodes(world.Plan.Spares);
-        _remaining = NodeSet.First(world.Dice.Pick(1, 2, 2, 2));
+        _remaining = NodeSet.First(world.Plan.MixesUpFolders ? 2 : world.Dice.Pick(1, 2, 2, 2));
         if (_crashesAtTheEnd) CrashAtTheEnd();
         return Phase.Removing;
     }

@@ -67,6 +67,23 @@ internal static class VoterChangeScenarios
             ["new-voter-dies-restart"] = (3, stage => RecoveryScenarios.NewVoterDies(stage, true)),
             ["old-copy-beside-empty-disk"] = (3, RecoveryScenarios.OldCopyBesideEmptyDisk),
             ["last-voter-dies"] = (3, RecoveryScenarios.LastVoterDiesAtTheEnd),
+            ["test-disk"] = (2, stage => ObjectionScenarios.OneStartOnTestDisk(stage, false, false)),
+            ["test-disk-restart"] = (2, stage => ObjectionScenarios.OneStartOnTestDisk(stage, false, true)),
+            ["test-disks-restart"] = (2, stage => ObjectionScenarios.OneStartOnTestDisk(stage, true, true)),
+            ["test-disk-of-three"] = (3, stage => ObjectionScenarios.OneStartOnTestDisk(stage, false, false)),
+            ["test-disk-of-three-restart"] = (3, stage => ObjectionScenarios.OneStartOnTestDisk(stage, false, true)),
+            ["test-disk-tried-first"] = (2, ObjectionScenarios.TestDiskIsTriedFirst),
+            ["test-disk-greets"] = (3, ObjectionScenarios.TestDiskGreetsAnIsolatedVoter),
+            ["removed-in-test-cluster"] = (3, ObjectionScenarios.TestClusterHasRemovedARunningVoter),
+            ["old-survivor"] = (2, stage => ObjectionScenarios.OldCopyMeetsNewDisk(stage, FeatureLevel.Latest, false)),
+            ["old-survivor-restart"] =
+                (2, stage => ObjectionScenarios.OldCopyMeetsNewDisk(stage, FeatureLevel.Latest, true)),
+            ["old-survivor-of-older-release"] =
+                (2, stage => ObjectionScenarios.OldCopyMeetsNewDisk(stage, FeatureLevel.Oldest - 1, true)),
+            ["old-survivor-votes"] = (2, ObjectionScenarios.ObjectionToAVotingCopy),
+            ["replaced-survivor"] = (2, ObjectionScenarios.ReplacedDiskComesBack),
+            ["damaged-disk-objects"] = (2, ObjectionScenarios.DamagedDiskObjects),
+            ["empty-disk-objects"] = (2, ObjectionScenarios.EmptyDiskRemembersACopy),
         };
 
     private enum Rivalry

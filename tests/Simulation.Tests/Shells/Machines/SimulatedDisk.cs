@@ -136,6 +136,8 @@ internal sealed class OpenedDisk(
 
     public string? Loss => content.Loss;
 
+    public string? Objection => content.Objection;
+
     public DiskRoom Room => content.Room;
 
     public IReadOnlyCollection<PeerStart> Peers => content.Peers;
