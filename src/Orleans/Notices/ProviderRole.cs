@@ -5,8 +5,8 @@ using Orleans.Storage;
 namespace OrleansKv.Providers.Notices;
 
 /// <summary>
-/// An Orleans service for which the program registered OrleansKv. Used to warn if a later registration has replaced
-/// that provider.
+/// An Orleans service for which the program registered OrleansKv. Used to find out whether a later registration has
+/// replaced that provider.
 /// </summary>
 /// <param name="Name">The service's name in messages, such as "grain storage 'Default'".</param>
 /// <param name="Resolve">Returns the provider in effect; null if the silo does not use the service.</param>
@@ -14,7 +14,7 @@ namespace OrleansKv.Providers.Notices;
 internal sealed record ProviderRole(string Name, Func<IServiceProvider, object?> Resolve, string Harm)
 {
     /// <summary>
-    /// The storage of stream subscriptions. Any database will do; only an in-memory one causes a warning.
+    /// The storage of stream subscriptions. Any database will do; only an in-memory one is refused.
     /// </summary>
     public static readonly ProviderRole Subscriptions = new(
         $"grain storage '{ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME}'",

@@ -2,9 +2,12 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Providers.Notices;
 
-/// <summary>Finds providers that have replaced those of OrleansKv, such as leftovers from development.</summary>
+/// <summary>
+/// Fails the start of a silo in which an in-memory provider, such as a leftover from development, has replaced one of
+/// OrleansKv. That silo would seem to work, and lose its data when it stops.
+/// </summary>
 internal sealed class SetupChecks(
-    IEnumerable<ProviderRole> roles, SiloWarnings warnings, IServiceProvider services, ILogger<SetupChecks> logger)
+    IEnumerable<ProviderRole> roles, IServiceProvider services, ILogger<SetupChecks> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Orleans' providers that keep their data in memory, with the calls that add them.</summary>
@@ -21,24 +24,26 @@ internal sealed class SetupChecks(
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(SetupChecks), ServiceLifecycleStage.First, _ =>
         {
-            foreach (var role in roles.Reverse().DistinctBy(role => role.Name)) Check(role);
+            string[] problems = [.. roles.Reverse().DistinctBy(role => role.Name).Select(ProblemOf).OfType<string>()];
+            if (problems.Length > 0) throw new OrleansConfigurationException(string.Join('\n', problems));
             return Task.CompletedTask;
         });
 
-    private void Check(ProviderRole role)
+    /// <returns>Why the silo must not start; null if the role's provider is durable.</returns>
+    private string? ProblemOf(ProviderRole role)
     {
-        if (role.Resolve(services)?.GetType() is not { } winner) return;
+        if (role.Resolve(services)?.GetType() is not { } winner) return null;
         // The test clusters of Orleans bring their own membership table.
         if (winner.Assembly.GetName().Name is "OrleansKv.Orleans" or "OrleansKv.Orleans.Streaming"
-            or "Orleans.TestingHost") return;
+            or "Orleans.TestingHost") return null;
         var problem = $"The {role.Name} is {winner.Name.Split('`')[0]}, not OrleansKv.";
         if (ForDevelopment.TryGetValue(winner.Name, out var calls))
-            warnings.Raise(
-                role.Name, $"{problem} {role.Harm}",
-                $"Unless that is intended, remove its call of {calls}, or its section in the configuration.");
+            return $"{problem} {role.Harm} Remove its call of {calls}, or its section in the configuration.";
+
         // Only log this case: another database loses no data, and overriding a provider is the only way to opt out of
         // one that UseOrleansKv adds.
-        else if (role.IsChosen)
+        if (role.IsChosen)
             logger.Warned(problem, "Both were registered, and the later one is used: remove the unwanted one.");
+        return null;
     }
 }
