@@ -19,7 +19,7 @@ builder.UseOrleans(silo => silo
     .AddOrleansKvStreams(History.Bookings)
     .UseOrleansKv(o =>
     {
-        // On three machines: app-0:4100, app-1:4100 and app-2:4100, the same folder on each, and no Self.
+        // On three machines: app-0:4100, app-1:4100 and app-2:4100, the same folder on each, TLS, and no Self.
         for (var i = 0; i < 3; i++) o.Nodes.Add($"127.0.0.1:{first + 6 + i}");
         o.Self = o.Nodes[number];
         o.DataFolder = Path.Combine(settings["data"] ?? "bank-data", $"silo-{number}");

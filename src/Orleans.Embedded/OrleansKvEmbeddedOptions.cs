@@ -79,7 +79,9 @@ public sealed class OrleansKvEmbeddedOptions
 
     internal bool HasToken => Token is not null || TokenFile is not null;
 
-    /// <summary>Lets other machines reach the HTTP API without TLS: they can read and change everything.</summary>
+    /// <summary>
+    /// Lets other machines reach the replica port and the HTTP API without TLS: they can read and change everything.
+    /// </summary>
     public bool Insecure { get; set; }
 
     /// <summary>
@@ -201,10 +203,10 @@ public sealed class OrleansKvEmbeddedOptions
                 + $"{machine.Name}: set Self to the entry of this silo"
                 + (here.IsEmpty ? ", or HttpPort" : ", or leave out DataFolder") + " if it is not a node");
         var address = nodes[self];
-        if (HttpPort is not null && CertificateFolder is null && !Insecure
-            && !IPAddress.IsLoopback(address.HttpListener.EndPoint.Address))
+        // The HTTP port is on the same host as the replica port.
+        if (CertificateFolder is null && !Insecure && !IPAddress.IsLoopback(address.PeerListener.EndPoint.Address))
             throw new StartException(
-                $"other machines could read and change everything at {address.Http}: set CertificateFolder, or "
+                $"other machines could read and change everything at {address.Peer}: set CertificateFolder, or "
                 + "Insecure in a network that you trust");
         var tls = CertificateFolder is { } folder ? new ClusterTls(CertificateCluster, folder) : null;
         return new NodeOptions(self, DataFolder!, nodes, new(), new(ReserveMiB, CacheMiB: CacheMiB))

@@ -31,7 +31,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         { "set CertificateFolder as well", o => o.Token = "secret" },
         { "TokenFile and CertificateCluster are for TLS", o => o.TokenFile = "web.token" },
         { "'./kv certs create'", o => (o.CertificateFolder, o.CertificateCluster) = (o.DataFolder, "prod") },
-        { "other machines could read", Expose },
+        { "set CertificateFolder, or Insecure", Expose },
     };
 
     [Theory]
@@ -389,11 +389,8 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => _log;
 
-    private static void Expose(OrleansKvEmbeddedOptions options)
-    {
+    private static void Expose(OrleansKvEmbeddedOptions options) =>
         options.Self = options.Nodes[0] = options.Nodes[0].Replace("127.0.0.1", "0.0.0.0");
-        options.HttpPort = FreePorts.NextRange(3);
-    }
 
     private static bool IsRunning(IHost host) => host.Services.GetRequiredService<IHostApplicationLifetime>() is
     { ApplicationStarted.IsCancellationRequested: true, ApplicationStopping.IsCancellationRequested: false };
