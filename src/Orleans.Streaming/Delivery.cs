@@ -18,6 +18,9 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
     private Task _question = Task.CompletedTask;
     private bool _hasAnswered;
 
+    /// <summary>The last report of an unusable token. The subscriber gets it before any further event.</summary>
+    private Task _report = Task.CompletedTask;
+
     /// <summary>
     /// The handshake token that the subscriber last returned. It refuses deliveries until one carries this token.
     /// </summary>
@@ -84,6 +87,9 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         async Task<object?> SendAsync()
         {
             if (batches[0].ContextError is { } unreadable) throw new OrleansException(unreadable);
+            // An error handler that throws must not cost the subscriber its events.
+            await _report.ConfigureAwait(
+                ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
             // The agent's request can be sent only once, because a grain in this silo clears it after answering.
             if (isUsed || _answer is not null || consumer.IsAbsent)
                 return await consumer.DeliverAsync(stream, sent, _answer ?? token);
@@ -216,15 +222,21 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         if (isForeign)
         {
             queue.Log.ForeignToken(Subscriber, cursor.Stream, token!);
-            consumer.ReportAsync(new QueueCacheMissException(
+            ReportMiss(
                 $"The token {token} is not from the stream {cursor.Stream} of this provider, and was ignored. The "
-                + "subscription continues with its next event.")).Ignore();
+                + "subscription continues with its next event.");
         }
         else if (token is not null)
         {
             var place = new Place(Math.Max(0, token.SequenceNumber), Math.Max(0, token.EventIndex));
             if (!isDelivered && queue.Cache.Oldest > Math.Max(1, place.Position))
+            {
                 queue.Log.ResumedTooLate(cursor.Stream, token);
+                ReportMiss(
+                    $"The token {token} of the stream {cursor.Stream} is older than the provider's retention, so "
+                    + "events after it may have been deleted. The subscription continues with the oldest retained "
+                    + "event.");
+            }
             if (isDelivered || Consumer.IsImplicit(consumer.Subscription)) place = place.Next();
             // A token of the last delivery may rewind the cursor only in the first answer, when the subscriber knows
             // best what the previous reader delivered.
@@ -232,6 +244,12 @@ internal sealed class Delivery(QueueReader queue, StreamCursor cursor, Consumer 
         }
         else if (start != StreamSubscriptionStartPosition.Latest) MoveTo(Place.At(queue.Cache.Oldest), 0);
         else if (cursor.Place.IsBefore(cursor.Joined)) MoveTo(cursor.Joined, 0);
+    }
+
+    private void ReportMiss(string message)
+    {
+        _report = consumer.ReportAsync(new QueueCacheMissException(message));
+        _report.Ignore();
     }
 
     private void MoveTo(Place place, long known)

@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
+using OrleansKv.Streaming;
 
 namespace OrleansKv.Providers.Tests.Streams;
 
@@ -27,6 +29,38 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
             await client.Explicit(Grains).OnNextAsync("1");
             await client.UntilAsync("1");
         }
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_token_older_than_the_retention_is_reported_before_every_retained_event(bool isImplicit)
+    {
+        await RestartAsync();
+        var inbox = new Inbox();
+        if (!isImplicit) await inbox.Explicit(Grains).SubscribeAsync(inbox);
+        foreach (var number in Inbox.Numbers(1, 4)) await Stream().OnNextAsync(number);
+        await inbox.UntilAsync("4");
+        await UntilAllAreReadAsync(lagging: 0);
+        await Running.StopAsync().Soon();
+        var oldest = inbox.TokenOf("3").SequenceNumber / EventBatch.PerEntry;
+        await StoreAsync(await CheckpointAsync() with { Oldest = oldest });
+        await RestartAsync();
+
+        var errorsAtEvents = new ConcurrentQueue<int>();
+        inbox.Handle = _ =>
+        {
+            errorsAtEvents.Enqueue(inbox.Errors.Count);
+            return Task.CompletedTask;
+        };
+        inbox.Saved = inbox.TokenOf("1");
+        if (!isImplicit) await Stream().SubscribeAsync(inbox, inbox.Saved);
+        await Stream().OnNextAsync("5");
+        await inbox.UntilAsync("5");
+        Assert.Equal(["1", "2", "3", "4", "3", "4", "5"], inbox.Events);
+        Assert.Equal([1, 1, 1], errorsAtEvents);
+        Assert.Contains("retention", Assert.IsType<QueueCacheMissException>(Assert.Single(inbox.Errors)).Message);
+
+        IAsyncStream<string> Stream() => isImplicit ? inbox.Implicit(Grains) : inbox.Explicit(Grains);
     }
 
     [Fact]
