@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>
-/// Scales a node's default budgets to the memory that .NET may use, which is three quarters of a container's limit.
+/// Scales a node's default budgets to its heap, which is three quarters of the container's or the machine's memory.
 /// </summary>
 public static class MemoryLimit
 {
@@ -14,8 +14,13 @@ public static class MemoryLimit
     /// <summary>About the sum of all budgets at their full size.</summary>
     private const long FullBudgetBytes = 1024 << 20;
 
-    /// <summary>The memory that .NET may use, as of the start of the process.</summary>
-    public static long HeapBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    /// <summary>
+    /// The memory that the heap may use, as of the start of the process. Without a limit, .NET reports all of the
+    /// machine's memory, so this leaves the same quarter for code and RocksDB as .NET does in a container.
+    /// </summary>
+    public static long HeapBytes { get; } = GC.GetConfigurationVariables()["GCHeapHardLimit"] is 0L
+        ? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3
+        : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>
     /// The fraction of each default budget that this process gets. It is at least a quarter, with which the largest

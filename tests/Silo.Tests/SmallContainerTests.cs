@@ -5,6 +5,11 @@ public sealed class SmallContainerTests
 {
     private const long Target = 240;
 
+    /// <summary>.NET calls the memory load high from 90% of the container's or the machine's memory.</summary>
+    [Fact]
+    public void The_heap_leaves_a_part_of_the_memory_free_also_without_a_container() =>
+        Assert.InRange(MemoryLimit.HeapBytes, 1, GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes * 85 / 100);
+
     [Theory]
     [InlineData(20, 160, false), InlineData(20, 170, true)]
     [InlineData(180, 195, false), InlineData(180, 205, true)]

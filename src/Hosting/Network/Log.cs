@@ -75,8 +75,8 @@ internal static partial class Log
     public static partial void BackupAhead(ILogger log, string file);
 
     [LoggerMessage(70, LogLevel.Warning,
-        "{Node} has a heap of only {HeapMiB} MiB, and may run out of memory under load: give it a limit of at least"
-        + " 512 MiB, of which .NET uses three quarters")]
+        "{Node} has a heap of only {HeapMiB} MiB, and may run out of memory under load: give it at least 512 MiB,"
+        + " of which the heap gets three quarters")]
     public static partial void LittleMemory(ILogger log, NodeId node, long heapMiB);
 
     [LoggerMessage(136, LogLevel.Warning,
