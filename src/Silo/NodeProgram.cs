@@ -135,7 +135,8 @@ internal static class NodeProgram
         RedisPort.Announce(options, log);
         runner.Start(node.Engine, view);
         var readiness = new ReadinessLog(
-            options.Node, () => view.IsReady, () => view.Status.Problem, log,
+            options.Node, () => !runner.IsCheckingMembership && view.IsReady,
+            () => view.Status.Problem ?? "it is checking the membership database", log,
             new(new SystemdNotifier(), options.Node, log));
         await Task.WhenAll( // until it is asked to stop
             replica.Loops.RunAsync("reporting its readiness", token => readiness.RunAsync(time, token), stop),

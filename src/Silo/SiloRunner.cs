@@ -54,6 +54,7 @@ internal sealed class SiloRunner(
     private volatile string? _problem;
     private volatile string? _databaseProblem;
     private volatile IClusterMembershipService? _membership;
+    private volatile bool _isCheckingMembership = options is not null;
     private Task _running = Task.CompletedTask;
     private bool _failedToJoin;
 
@@ -63,6 +64,9 @@ internal sealed class SiloRunner(
     /// Why the silo cannot start without an operator's help; null if nothing is wrong, or the failure may be temporary.
     /// </summary>
     public string? Problem => _problem;
+
+    /// <summary>Whether the node may still exit because its membership database can never work.</summary>
+    public bool IsCheckingMembership => _isCheckingMembership;
 
     /// <summary>Why the membership database cannot be used; null if it can, or if there is none.</summary>
     public string? DatabaseProblem => _databaseProblem;
@@ -94,6 +98,7 @@ internal sealed class SiloRunner(
     private async Task RunAsync(SiloSettings silo, StoreEngine engine, IClusterView view)
     {
         if (!await TryMembershipAsync(silo.Membership)) return;
+        _isCheckingMembership = false;
         host.IsStarting = () => true;
         while (!host.IsReady && !_stop.IsCancellationRequested) await WaitAsync(Pause);
         var since = time.GetTimestamp();

@@ -46,6 +46,13 @@ internal static class MembershipQueries
     public static readonly string[] TableNames =
         ["OrleansQuery", "OrleansMembershipVersionTable", "OrleansMembershipTable"];
 
+    /// <summary>
+    /// The PostgreSQL script of Orleans that adds a query. Up to Orleans 10.2, the main script lacks one of them.
+    /// </summary>
+    public static string ScriptOf(string key) => key == "CleanupDefunctSiloEntriesKey"
+        ? "Migrations/PostgreSQL-Clustering-3.7.0.sql"
+        : "PostgreSQL-Clustering.sql";
+
     public static string Tables(string timeType) => $"""
         CREATE TABLE IF NOT EXISTS OrleansQuery (
             QueryKey varchar(64) NOT NULL PRIMARY KEY,

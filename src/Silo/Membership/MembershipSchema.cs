@@ -16,6 +16,7 @@ public static class MembershipSchema
     public const string PostgreSql = "Npgsql";
 
     private const string MayCreate = "SELECT 'yes' WHERE has_schema_privilege(current_schema(), 'CREATE')";
+    private const string MayAddQueries = "SELECT 'yes' WHERE has_table_privilege('OrleansQuery', 'INSERT')";
 
     /// <summary>Validates the options without connecting to the database. "quorum" needs no database.</summary>
     /// <exception cref="StartException">
@@ -132,13 +133,25 @@ public static class MembershipSchema
                 await RunAsync(connection, transaction, MembershipQueries.Tables(isSqlite ? "TEXT" : "timestamptz"));
         var stored = await ReadAsync(connection, transaction, "SELECT QueryKey FROM OrleansQuery");
         var queries = MembershipQueries.All(isSqlite).ToLookup(query => stored.Contains(query.Key));
-        foreach (var (key, text) in queries[false])
-            if (key != MembershipQueries.Optional || !queries[true].Any())
-                await StoreAsync(connection, transaction, key, text);
+        var missing = queries[false].Where(query => query.Key != MembershipQueries.Optional || !queries[true].Any())
+            .ToArray();
+        if (missing.Length > 0 && !isSqlite && await ReadAsync(connection, transaction, MayAddQueries) is [])
+            throw new StartException(DescribeMissing(options, [.. missing.Select(query => query.Key)]));
+        foreach (var (key, text) in missing) await StoreAsync(connection, transaction, key, text);
         if (!await HasTableAsync(connection, transaction, MembershipQueries.Owner)
             && (isSqlite || await ReadAsync(connection, transaction, MayCreate) is [_]))
             await RunAsync(connection, transaction, MembershipQueries.OwnerTable);
         await transaction.CommitAsync();
+    }
+
+    /// <summary>Names the queries that the account may not add, and the scripts of Orleans that have them.</summary>
+    private static string DescribeMissing(MembershipOptions options, string[] keys)
+    {
+        var required = keys.Except([MembershipQueries.Optional]).ToArray();
+        var scripts = required.Select(MembershipQueries.ScriptOf).Distinct();
+        return $"the membership database {Server(options)} cannot be used: OrleansQuery lacks "
+            + $"{string.Join(", ", required)}, and this account may not add queries; have an administrator run "
+            + $"Orleans' {string.Join(" and ", scripts)} (docs/configuration.md, PostgreSQL)";
     }
 
     internal static async Task<bool> HasTableAsync(DbConnection connection, DbTransaction? transaction, string name)

@@ -42,4 +42,19 @@ public sealed class PostgreSqlAccountTests(PostgreSql server)
         await MembershipRows.RunAsync(admin, "ALTER ROLE kv PASSWORD 'secret'");
         await cluster.Nodes.AssertHealthyAsync();
     }
+
+    [PostgreSqlFact]
+    public async Task A_query_that_the_account_may_not_add_is_named_with_its_script()
+    {
+        var admin = await server.NewDatabaseAsync();
+        var account = admin with { ConnectionString = admin.ConnectionString + ";Username=reader;Password=secret" };
+        await MembershipSchema.EnsureAsync(admin);
+        await MembershipRows.RunAsync(admin, """
+            CREATE ROLE reader LOGIN PASSWORD 'secret'; GRANT SELECT ON OrleansQuery TO reader;
+            DELETE FROM OrleansQuery WHERE QueryKey LIKE 'CleanupDefunctSilo%'
+            """);
+        var refused = await Assert.ThrowsAsync<StartException>(() => MembershipSchema.EnsureAsync(account));
+        Assert.Matches(
+            "lacks CleanupDefunctSiloEntriesKey, and .* Migrations/PostgreSQL-Clustering-3.7.0", refused.Message);
+    }
 }
