@@ -47,6 +47,17 @@ public sealed class CacheKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_value_above_the_limit_is_refused_as_the_manual_says()
+    {
+        var cache = Cache(_cluster.Client(), "cache/");
+        await cache.SetStringAsync("k", "before");
+        var refused = await Assert.ThrowsAsync<RequestRefusedException>(
+            () => cache.SetAsync("k", new byte[Limits.ValueBytes + 1]));
+        Assert.Equal((413, "value-too-long"), (refused.Status, refused.Type));
+        Assert.Equal("before", await cache.GetStringAsync("k"));
+    }
+
+    [Fact]
     public async Task The_longest_key_of_an_application_keeps_its_name_and_a_refusal_is_remembered()
     {
         var store = _cluster.Client(o => o.Application = "shop");

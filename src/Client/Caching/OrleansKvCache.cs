@@ -150,6 +150,10 @@ public sealed class OrleansKvCache : IBufferDistributedCache
         string key, ReadOnlyMemory<byte> bytes, DistributedCacheEntryOptions given, CancellationToken token)
     {
         ArgumentNullException.ThrowIfNull(given, "options");
+        // The same error as from a node whose limit is lower, so that callers handle one kind.
+        if (bytes.Length > Limits.ValueBytes)
+            return Task.FromException(new RequestRefusedException(
+                413, "value-too-long", $"The value is longer than {Limits.ValueBytes} bytes."));
         var now = _time.GetUtcNow();
         var lifetime = CacheLifetime.Of(given, now);
         if (lifetime.Absolute <= now) return RemoveAsync(key, token);
