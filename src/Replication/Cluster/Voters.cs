@@ -334,8 +334,8 @@ internal sealed class Voters : ILocalIdentity, INodeState
         lock (_gate)
         {
             // Only an answer to this process's hello counts. Any other hello may be old, and omit what the peer has
-            // since seen of this disk (rule R41).
-            _check.Answered(theirs.Node, theirs.DiskId);
+            // since seen of this disk (rule R41). An objection confirms nothing, even after it has expired.
+            if (verdict is { Objection: null }) _check.Answered(theirs.Node, theirs.DiskId);
             CheckAnswered();
         }
     }

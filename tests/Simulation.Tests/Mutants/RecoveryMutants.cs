@@ -99,6 +99,8 @@ internal static class RecoveryMutants
             typeof(HelloJudge), "Judge", "&& mine is not { IsJoint: false, Voters.Length: 2 }", "")),
         In("removed-in-test-cluster", "a doubtful peer removes a running voter", new(
             typeof(HelloJudge), "Judge", "&& (isStarting || objection is null)", "")),
+        In("objector-stops", "an objection that has expired confirms the disk", new(
+            typeof(Voters), "MeetAsync", "if (verdict is { Objection: null }) ", "")),
     ];
 
     private static IEnumerable<Mutant> OfObjections =>

@@ -100,6 +100,19 @@ internal static class ObjectionScenarios
         stage.Expect('A', key, 1);
     }
 
+    /// <summary>A is started on a test cluster's copy, and reaches only B, which objects and then stops.</summary>
+    public static void OnlyObjectorStops(Stage stage)
+    {
+        var copies = DivergedCopies.Diverge(stage.World, [stage['A'], stage['B']], shrinks: false);
+        stage.Write('A', stage.World.Keys[0], 1);
+        stage.Pass(AWhile);
+        stage.Crash("C");
+        StartAOn(stage, copies[0]);
+        stage.Crash("B");
+        stage.Pass(AWhile);
+        if (stage['A'].Host!.Cluster.Node.HasVote) throw new Violation(null, "a copy that no peer has confirmed votes");
+    }
+
     /// <summary>A test cluster without a copy of A has added D, which greets A from its own address.</summary>
     public static void TestDiskGreetsAnIsolatedVoter(Stage stage)
     {

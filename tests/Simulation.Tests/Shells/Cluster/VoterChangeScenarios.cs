@@ -75,6 +75,7 @@ internal static class VoterChangeScenarios
             ["test-disk-tried-first"] = (2, ObjectionScenarios.TestDiskIsTriedFirst),
             ["test-disk-greets"] = (3, ObjectionScenarios.TestDiskGreetsAnIsolatedVoter),
             ["removed-in-test-cluster"] = (3, ObjectionScenarios.TestClusterHasRemovedARunningVoter),
+            ["objector-stops"] = (3, ObjectionScenarios.OnlyObjectorStops),
             ["old-survivor"] = (2, stage => ObjectionScenarios.OldCopyMeetsNewDisk(stage, FeatureLevel.Latest, false)),
             ["old-survivor-restart"] =
                 (2, stage => ObjectionScenarios.OldCopyMeetsNewDisk(stage, FeatureLevel.Latest, true)),
